@@ -24,7 +24,7 @@ use super::out::{Failure, Out};
 use crate::cli::connect;
 pub(super) use ask::PromptInputReader;
 use config::settings::Settings;
-use discover::{DatabaseInspector, EarlierRun, environment, provider_section, write};
+use discover::{DatabaseInspector, environment, write};
 use draft::ConfigDraft;
 use payments::environment::{Environment, LiveOrTestMode};
 use pgconnect::EnvVarReader;
@@ -68,10 +68,10 @@ pub async fn run(
         out.print_json(&json::proposed_mapping_json(&found.proposal));
         return Ok(Ending::Written);
     }
-    let earlier = EarlierRun::read(&setup.base_config_text(), settings.mapping.as_ref());
-    let mut search = TableSearch::new(inspector, earlier);
+    inspector.follow_file(settings.mapping.clone());
+    let mut search = TableSearch::new(inspector);
     let mut draft = Box::pin(search.find(&setup, settings, answers.as_mut(), out)).await?;
-    print_unconfigured_providers(&draft, out);
+
     if let Some(answers) = &mut answers {
         let (adapters, config) = (&draft.providers, &mut draft.base);
         Box::pin(setup.ask_about_connected_accounts(adapters, config, answers, out)).await?;
@@ -103,17 +103,6 @@ pub async fn run(
         resume::postpone(&draft)?
     };
     Box::pin(summary::conclude(&setup, outcome, answers.as_mut(), out)).await
-}
-
-fn print_unconfigured_providers(draft: &ConfigDraft<'_>, out: &mut Out<'_>) {
-    for kind in
-        provider_section::detected_but_unconfigured_providers(&draft.providers, &draft.found)
-    {
-        out.print_line(&format!(
-            "Some payments seem to go to {kind}. To look them up, the configuration needs \
-             [providers.{kind}]."
-        ));
-    }
 }
 
 async fn add_environment(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<(), Failure> {

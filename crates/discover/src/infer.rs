@@ -1,21 +1,22 @@
 //! The second stage: pure rules from the sample to claims about what the tables hold.
 //!
-//! Names come first, in `names`, and give every role a guess. The rows and the charges then prove a guess, replace it
-//! or drop it, and a person's answer stands above both.
+//! Values decide: the charges, the constraints and the rows. Where they cannot, `conventional` guesses from a short list
+//! of whole names. A person's answer stands above both.
 
 pub(crate) mod basis;
 pub(crate) mod buyer;
+pub(crate) mod conventional;
 pub(crate) mod field;
 pub(crate) mod finish;
 pub(crate) mod hidden_rows;
 pub(crate) mod links;
-pub(crate) mod names;
+
 pub(crate) mod orders;
 pub(crate) mod outbox;
 pub(crate) mod payments;
 pub(crate) mod proposal;
 pub(crate) mod records;
-pub(crate) mod states;
+
 pub(crate) mod zone;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,12 +29,12 @@ use rehearsal::changes::{ColumnChangeOnCompletion, InferredColumnChanges};
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledOperationOutcome};
 
 use crate::ask::Answers;
+use crate::sample::Sample;
 use crate::sample::catalogue::Table;
-use crate::sample::{Sample, row};
 use basis::{Basis, Candidate};
 use orders::{DiscoveredOrderTable, PaidOrderCounts};
 use payments::marks::PaidMark;
-use payments::methods::PaymentMethodColumn;
+use payments::provider::ProviderColumn;
 use payments::{Payments, columns};
 use proposal::{ProposedDatabaseMapping, ProposedTableMapping};
 
@@ -54,7 +55,7 @@ pub struct DiscoveredDatabase {
     pub related: DiscoveredPaymentRelations,
     /// What may show that a payment is paid, if the table has no status.
     pub paid_marks: Vec<PaidMark>,
-    /// The roles, such as `payments.currency`, that a person has answered with "none" or has removed from the file.
+    /// The roles, such as `payments.currency`, that a person has answered with "none" in this run.
     /// `orders.from` stands for the whole table.
     pub declined: BTreeSet<String>,
     pub comparison: ChargeComparison,
@@ -65,8 +66,8 @@ pub struct DiscoveredDatabase {
     pub evidence: Vec<String>,
     /// The tables that may hold the payments, the best first.
     pub(crate) holders: Vec<Candidate>,
-    /// The tables that their rows have ruled out for a role.
-    pub(crate) passed_over: Vec<String>,
+    /// Whether the file has a mapping, which this proposal then describes.
+    pub(crate) follows_file: bool,
 }
 
 /// What the payments' rows and the neighbouring tables add to the mapping.
@@ -74,12 +75,8 @@ pub struct DiscoveredDatabase {
 pub struct DiscoveredPaymentRelations {
     /// Whether the stored ids have Stripe's form.
     pub has_stripe_ids: bool,
-    pub methods: Option<PaymentMethodColumn>,
-    /// The adapter that the stored ids suggest, if no column names the provider.
-    pub only_provider: Option<&'static str>,
+    pub(crate) provider: Option<ProviderColumn>,
     pub order: Option<DiscoveredOrderTable>,
-    /// The payments' columns that some sampled rows lack, by their names in SQL.
-    pub(crate) columns_with_nulls: BTreeSet<String>,
 }
 
 /// How far the provider's charges and the rows have found each other.
@@ -123,14 +120,17 @@ impl ChargeComparison {
 
 impl DiscoveredDatabase {
     pub(crate) fn new(sample: &Sample, answers: &Answers) -> Self {
-        let by_names = payments::named_table::choose_payments_table(&sample.tables);
         Self {
             database: sample.database.clone(),
             user: sample.user.clone(),
             all: sample.table_count,
             tables: sample.tables.clone(),
             declined: answers.declined.clone(),
-            passed_over: Vec::from_iter(by_names.map(|(table, _)| table.written.clone())),
+            follows_file: answers.has_file(),
+            proposal: ProposedDatabaseMapping {
+                reopened: answers.reopened().clone(),
+                ..ProposedDatabaseMapping::default()
+            },
             ..Self::default()
         }
     }
@@ -142,26 +142,30 @@ impl DiscoveredDatabase {
         }
     }
 
-    pub(crate) fn add_payments(&mut self, payments: Payments, sample: &Sample) {
+    pub(crate) fn add_payments(&mut self, payments: Payments, sample: &Sample, answers: &Answers) {
         self.comparison = payments.comparison(sample);
         self.mode = payments.mode();
         let constant = columns::constant_currency(&payments);
         self.related.has_stripe_ids = payments.has_stripe_ids;
-        let columns = payments.table.columns.iter();
-        self.related.columns_with_nulls = columns
-            .filter(|column| row::texts(&payments.rows, &column.name).any(|text| text.is_none()))
-            .map(|column| column.written.clone())
-            .collect();
+
         self.proposal.payments = Some(payments.mapping);
-        self.proposal.refunds = payments.refunds;
+        self.proposal.refunds = payments
+            .refunds
+            .filter(|_| !answers.declines("refunds.from"));
         self.paid_marks = payments.marks;
         self.evidence.extend(payments.evidence);
         self.replace_table(payments.table);
 
         let lacks_currency = self.currency_column_or_expression().is_none()
-            && !self.declined.contains("payments.currency");
+            && !answers.declines("payments.currency");
         // A service whose records have the state may write its payment only after the charge.
         let may_be_paid_at_once = self.lacks_paid_mark()
+            && !answers.declines("payments.succeeded")
+            && self
+                .proposal
+                .payments
+                .as_ref()
+                .is_some_and(|own| !own.has("succeeded"))
             && !self.comparison.has_charges()
             && self.proposal.idempotency_table_if_separate().is_some();
         let Some(mapping) = &mut self.proposal.payments else {

@@ -7,12 +7,13 @@ use provider::HttpProvider;
 use store::postgres::PgStore;
 
 use crate::ask::Answers;
+use crate::infer::basis::Claim;
 use crate::infer::hidden_rows::HiddenRows;
 use crate::infer::payments::holders::{self, ChargesByTable};
 use crate::infer::payments::offers::{self, Offer, OfferedRole};
 use crate::infer::payments::table::{self, Choice};
 use crate::infer::payments::{
-    Payments, columns, history::History, ids, marks, methods, other_rows, pairs, status,
+    Payments, columns, history::History, ids, marks, other_rows, pairs, status,
 };
 use crate::infer::{
     ChargeComparison, DiscoveredDatabase, buyer, links, orders, outbox, records, zone,
@@ -25,7 +26,9 @@ const MAX_TRIED_TABLES: usize = 3;
 pub struct DatabaseInspector<'s> {
     pub(crate) reader: Reader<'s>,
     /// The payments of the last proposal, with their sampled rows and charges.
-    payments: Option<Payments>,
+    pub(crate) payments: Option<Payments>,
+    /// The mapping that the configuration has already.
+    file: Option<Mapping>,
 }
 
 impl<'s> DatabaseInspector<'s> {
@@ -36,7 +39,17 @@ impl<'s> DatabaseInspector<'s> {
         Ok(Self {
             reader,
             payments: None,
+            file: None,
         })
+    }
+
+    /// Makes every later proposal describe a mapping that exists, and add no guess to it.
+    pub fn follow_file(&mut self, mapping: Option<Mapping>) {
+        self.file = mapping;
+    }
+
+    pub fn follows_file(&self) -> bool {
+        self.file.is_some()
     }
 
     /// Returns the columns that could fill a role of the proposed payments, the best first.
@@ -64,24 +77,33 @@ impl<'s> DatabaseInspector<'s> {
     }
 
     pub async fn discover(&mut self) -> DiscoveredDatabase {
-        Box::pin(self.propose(&Answers::default())).await
+        let answers = Answers::of(&DiscoveredDatabase::default(), self.file.clone());
+        Box::pin(self.propose(&answers)).await
     }
 
     /// Proposes the mapping again. What a person has answered stays, and all that depends on it follows.
     pub async fn revise(&mut self, found: &mut DiscoveredDatabase) {
-        *found = Box::pin(self.propose(&Answers::of(found))).await;
+        let answers = Answers::of(found, self.file.clone());
+        *found = Box::pin(self.propose(&answers)).await;
     }
 
     async fn propose(&mut self, answers: &Answers) -> DiscoveredDatabase {
         let mut found = DiscoveredDatabase::new(&self.reader.sample, answers);
-        let mut payments = Box::pin(self.find_payments(answers, &mut found)).await;
-        Box::pin(self.find_records(payments.as_mut(), answers, &mut found)).await;
-        if let Some(mut payments) = payments {
-            Box::pin(self.find_orders(&mut payments, answers, &mut found)).await;
-            Box::pin(self.find_links(&mut payments, answers, &mut found)).await;
-            self.payments = Some(payments.clone());
-            found.add_payments(payments, &self.reader.sample);
+        if !answers.declines("outbox.from") {
+            found.proposal.outbox = outbox::find_outbox(&self.reader.sample.tables);
         }
+        let mut payments = Box::pin(self.find_payments(answers, &mut found)).await;
+        if let Some(payments) = &mut payments {
+            Box::pin(self.find_orders(payments, answers, &mut found)).await;
+            Box::pin(self.find_links(payments, answers, &mut found)).await;
+            found.proposal.payments = Some(payments.mapping.clone());
+        }
+        Box::pin(self.find_records(payments.as_mut(), answers, &mut found)).await;
+        self.payments.clone_from(&payments);
+        if let Some(payments) = payments {
+            found.add_payments(payments, &self.reader.sample, answers);
+        }
+        answers.settle_open_tables(&mut found);
         found.unread = self.reader.sample.unread.clone();
         found
     }
@@ -118,6 +140,11 @@ impl<'s> DatabaseInspector<'s> {
         let read = |sample: &_| Payments::read(sample, choice, answers);
         let mut payments = reader.infer(read).await;
 
+        // The conventional statuses say which rows the provider is asked about first.
+        let named = reader
+            .infer(|sample| status::find(sample, &payments, answers))
+            .await;
+        named.apply(&mut payments, answers);
         let stored = reader.infer(|sample| ids::find(sample, &payments)).await;
         payments.has_stripe_ids = stored.are_stripes;
         payments.accept(stored.claim, answers);
@@ -126,6 +153,19 @@ impl<'s> DatabaseInspector<'s> {
             payments.pairs = reader.infer(|sample| pairs::widen(sample, &payments)).await;
         }
         payments.accept(columns::claims(&payments), answers);
+        for role in columns::contradicted(&payments) {
+            payments.mapping.remove_field_mapping(role);
+        }
+        for role in [
+            OfferedRole::Time,
+            OfferedRole::Amount,
+            OfferedRole::Currency,
+        ] {
+            let linked = reader
+                .infer(|sample| offers::linked(sample, &payments, role))
+                .await;
+            payments.accept(linked, answers);
+        }
 
         let states = reader
             .infer(|sample| status::find(sample, &payments, answers))
@@ -147,27 +187,24 @@ impl<'s> DatabaseInspector<'s> {
 
     async fn find_records(
         &mut self,
-        mut payments: Option<&mut Payments>,
+        payments: Option<&mut Payments>,
         answers: &Answers,
         found: &mut DiscoveredDatabase,
     ) {
-        if !answers.declines("outbox.from") {
-            found.proposal.outbox = outbox::find_outbox(&self.reader.sample.tables);
-        }
-        let outbox = found.proposal.outbox.as_ref();
-        let find = |sample: &_| records::find(sample, payments.as_deref(), outbox, answers);
+        let taken = found.tables_with_another_part();
+        let find = |sample: &_| records::find(sample, payments.as_deref(), &taken, answers);
         let search = self.reader.infer(find).await;
-        if let Some((payments, mapping)) = payments.as_deref_mut().zip(search.payments) {
-            payments.mapping = mapping;
-            answers.apply(Relation::Payments, &mut payments.mapping);
+        found.proposal.open_tables.extend(search.open);
+        let Some(records) = search.records else {
+            return;
+        };
+        if let Some((payments, link)) = payments.zip(records.link)
+            && !answers.declines("payments.record")
+        {
+            payments.accept(link.claims(), answers);
         }
-        found.passed_over.extend(search.ruled_out);
-        found.evidence.extend(search.evidence);
-        if let Some(records) = search.records {
-            found.replace_table(records.table);
-            found.proposal.records = Some(records.mapping);
-        }
-        found.proposal.payments = payments.map(|payments| payments.mapping.clone());
+        found.replace_table(records.table);
+        found.proposal.records = Some(records.mapping);
     }
 
     async fn find_orders(
@@ -177,33 +214,30 @@ impl<'s> DatabaseInspector<'s> {
         found: &mut DiscoveredDatabase,
     ) {
         let reader = &mut self.reader;
-        let methods = reader.infer(|sample| methods::find(sample, payments)).await;
-        found.related.only_provider = methods.only_provider;
-        methods.apply(&mut payments.mapping);
-        found.related.methods = methods.column;
-        payments.accept([], answers);
-
-        // A column that no row fills links no order, whatever its constraint says.
-        records::remove_if_never_set(&mut payments.mapping, "order_id", &payments.rows);
-        let choose = |sample: &_| orders::reference::choose(sample, payments, &found.proposal);
-        if !answers.declines("payments.order_id")
-            && let Some(reference) = reader.infer(choose).await
-        {
+        let find = |sample: &_| crate::infer::payments::provider::find(sample, payments);
+        found.related.provider = reader.infer(find).await;
+        if !answers.declines("payments.order_id") {
+            let reference = reader
+                .infer(|sample| orders::reference::choose(sample, payments))
+                .await;
             reference.apply(payments, answers);
+            found.proposal.open_tables = reference.open;
         }
         let counts = reader
             .infer(|sample| orders::count_paid(sample, payments))
             .await;
         found.orders = counts.apply(&mut payments.mapping);
         payments.accept([], answers);
-
         found.related.order = reader
-            .infer(|sample| orders::describe(sample, payments))
+            .infer(|sample| orders::describe(sample, payments, answers))
             .await;
-        if !payments.mapping.has("created_at") {
-            let time = |sample: &_| offers::linked_time(sample, payments);
-            let time = reader.infer(time).await;
-            payments.accept(time, answers);
+        if let Some(order) = found
+            .related
+            .order
+            .as_ref()
+            .filter(|order| order.hop.is_none())
+        {
+            payments.accept([Claim::proven("order_id", order.key.source())], answers);
         }
     }
 
@@ -222,11 +256,22 @@ impl<'s> DatabaseInspector<'s> {
         found.further_links = links.further;
         found.related.order = links.order;
 
-        let order = found.related.order.as_ref();
         let buyer = reader
-            .infer(|sample| buyer::find(sample, payments, order))
+            .infer(|sample| buyer::find(sample, payments, None))
             .await;
-        buyer.apply(payments, found.related.order.as_mut(), answers);
+        payments.mapping.remove_field_mapping("customer_id");
+        payments.accept(buyer, answers);
+        if let Some(order) = &mut found.related.order {
+            if order.hop.is_some() {
+                for claim in reader
+                    .infer(|sample| buyer::find(sample, payments, Some(order)))
+                    .await
+                {
+                    order.mapping.accept(claim);
+                }
+            }
+            answers.apply(Relation::Orders, &mut order.mapping);
+        }
     }
 
     pub async fn find_hidden_rows(

@@ -1,7 +1,7 @@
 //! Finds a team's payments, orders and idempotency records, and proposes their mapping. It only reads.
 //!
 //! Names differ in every project, but most store their provider's ids. So the rows that hold real charges decide the
-//! mapping, and names only rank the candidates. Without a provider, the names and the rows serve alone.
+//! mapping. Where values cannot decide, a conventional name is drafted as a guess, and all else is left to a person.
 //!
 //! | stage | job |
 //! |---|---|
@@ -20,17 +20,17 @@ pub mod write;
 
 pub use ask::candidates::OrderCandidate;
 pub use ask::correction::{Change, Correction, STATUS_LISTS};
-pub use ask::earlier_run::EarlierRun;
+
 pub use infer::basis::{Basis, Candidate};
 pub use infer::finish::proposal::{ColumnAnswer, OpenColumn, ProposedResumeWrites};
 pub use infer::hidden_rows::HiddenRows;
 pub use infer::orders::{DiscoveredOrderTable, PaidOrderCounts};
-pub use infer::payments::known_providers::KNOWN_PROVIDERS;
+
 pub use infer::payments::marks::PaidMark;
-pub use infer::payments::methods::{PaymentMethodColumn, STRIPE};
 pub use infer::payments::offers::{Offer, OfferedRole};
+pub use infer::payments::provider::STRIPE;
 pub use infer::proposal::{
-    ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, ProposedDatabaseMapping,
+    ASSUMED_LEASE_DURATION, IDEMPOTENCY_KEY_SQL_FIELD, OpenTable, ProposedDatabaseMapping,
     ProposedFieldMapping, ProposedTableMapping,
 };
 pub use infer::{ChargeComparison, DiscoveredDatabase, DiscoveredPaymentRelations};

@@ -5,12 +5,11 @@ pub mod commented;
 mod correct;
 pub mod environment;
 pub mod finish;
-pub(crate) mod offered;
-mod order_lock;
+
 pub mod presets;
 pub mod provider_section;
 mod response_table;
-mod revision;
+mod sections;
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
@@ -24,27 +23,13 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 pub use correct::{correct, set_undecided};
-use offered::Offered;
+
 pub use response_table::response_table_section;
-use revision::{Origin, Revision};
+use sections::Sections;
 
 /// The first line of a new configuration file.
 pub const NEW_FILE_HEADER: &str =
     "## Configuration for this database, written by unstuck init. You can edit it.\n";
-
-/// The mapping fields that a resume needs, and that a table mapping from an earlier version does not have.
-const FIELDS_NEEDED_FOR_RESUME: &[&str] = &[
-    "record",
-    "id",
-    "payment_id",
-    "provider_ref",
-    "points",
-    "unknown",
-    "lease",
-    "lease_until",
-    "expires_at",
-    "provider_key",
-];
 
 /// The fields of the table mapping that the links between charge fields and our columns refer to. Inferred links can be
 /// added to an existing table mapping only if it maps these fields as the proposal does.
@@ -53,10 +38,6 @@ const FIELDS_USED_BY_CHARGE_LINKS: &[(&str, &[&str])] = &[
     ("orders", &["id", "code"]),
 ];
 
-/// The fields of the table mapping that can be inferred only from the provider's charges. An `init` run without a
-/// provider cannot write them.
-const FIELDS_INFERRED_FROM_PROVIDER: &[&str] = &["reference", "provider_account", "provider_key"];
-
 /// The table mapping and the other settings that `unstuck init` adds to a configuration file.
 #[derive(Debug, Clone, Copy)]
 pub struct ProposedConfigSections<'a> {
@@ -64,7 +45,7 @@ pub struct ProposedConfigSections<'a> {
     pub mapping: &'a ProposedDatabaseMapping,
     /// See [`crate::DiscoveredDatabase::declined`].
     pub declined: &'a BTreeSet<String>,
-    pub is_checked_with_provider: bool,
+
     /// The tables that, as a person has said, a resume need not write.
     pub ignored_tables: &'a [String],
     /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
@@ -82,7 +63,7 @@ pub struct ProposedConfigSections<'a> {
 #[derive(Debug)]
 pub struct MergedConfig {
     pub text: String,
-    /// The proposed configuration lines that were not written, because the file already has their sections.
+    /// The proposal for `[finish]`, if it is printed and not written.
     pub suggestions: String,
     pub offer: FinishOffer,
 }
@@ -112,7 +93,7 @@ impl MergedConfig {
     }
 }
 
-/// Adds what a configuration's text does not have yet, and revises its guesses.
+/// Adds the draft to a configuration's text, or a person's answers to the mapping that it has.
 ///
 /// # Errors
 /// Fails if the text is not TOML, or if the schema is not written as sections.
@@ -125,15 +106,17 @@ pub fn merge_into_config(
         mapping: proposal,
         ..
     } = *addition;
-    let (offered, text) = Offered::split_off(text, schema);
+
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
     let described = schema_section(&mut document, schema)?;
     let has_finish = described.contains_key("finish") || text.contains(&finish::heading(schema));
-    let revision = Revision::apply(described, offered, addition)?;
-    let is_new = revision.origin == Origin::New;
-    let mut suggestions = revision.suggestions;
+    let Sections {
+        is_new,
+        has_same_tables,
+        ..
+    } = Sections::write(described, addition)?;
     let links_fit = is_new
         || charge_links_fit_existing_mapping(get_or_create_section(described, "tables")?, proposal);
     extend_list(described, "ignored_tables", addition.ignored_tables)?;
@@ -149,16 +132,12 @@ pub fn merge_into_config(
         }
     }
     let mut text = document.to_string();
-    if revision.origin != Origin::Foreign {
-        revision.offered.insert_into(&mut text, schema);
-    }
+
     if let Some(comment) = addition.provider_comment.filter(|_| is_new) {
         append_section(&mut text, comment);
     }
-    if !revision.has_same_tables {
-        suggestions.clear();
-    }
-    let offer = if has_finish || !revision.has_same_tables || !proposal.has_writable_payments() {
+
+    let offer = if has_finish || !has_same_tables || !proposal.has_writable_payments() {
         FinishOffer::Nowhere
     } else if is_new {
         FinishOffer::File
@@ -167,7 +146,7 @@ pub fn merge_into_config(
     };
     Ok(MergedConfig {
         text,
-        suggestions,
+        suggestions: String::new(),
         offer,
     })
 }
@@ -260,8 +239,8 @@ fn charge_links_fit_existing_mapping(tables: &Table, proposal: &ProposedDatabase
         let proposed = table_mapping_to_toml(name, relation, proposal);
         tables.get(name).is_some_and(|existing| {
             let is_same = |role: &&str| {
-                let is_addable =
-                    FIELDS_INFERRED_FROM_PROVIDER.contains(role) && existing.get(role).is_none();
+                let is_addable = crate::ask::file::SHOWN_BY_CHARGES.contains(role)
+                    && existing.get(role).is_none();
                 is_addable
                     || proposed.get(role).is_none()
                     || text(existing.get(role)) == text(proposed.get(role))
@@ -319,7 +298,7 @@ fn table_mappings_to_write(
         .payments
         .as_ref()
         .map(|relation| ("payments", relation));
-    // Only the user can confirm that an order id serves as the idempotency key.
+    // A key on the payment's row that no constraint keeps unique may be anything.
     let sure = |records: &&ProposedTableMapping| {
         !proposal.is_idempotency_key_on_payment_row() || records.basis != Basis::Guess
     };
@@ -336,15 +315,12 @@ fn table_mappings_to_write(
         .orders
         .as_ref()
         .map(|relation| ("orders", relation));
-    let events = proposal
-        .events
-        .as_ref()
-        .map(|relation| ("webhook_events", relation));
+
     let refunds = proposal
         .refunds
         .as_ref()
         .map(|relation| ("refunds", relation));
-    [payments, orders, records, refunds, outbox, events]
+    [payments, orders, records, refunds, outbox]
         .into_iter()
         .flatten()
 }
@@ -476,7 +452,7 @@ mod tests {
         let addition = ProposedConfigSections {
             schema: "shop",
             declined: &BTreeSet::new(),
-            is_checked_with_provider: false,
+
             ignored_tables: &[],
             mapping: &sample_mapping_proposal(),
             reference: None,
@@ -490,7 +466,7 @@ mod tests {
     #[test]
     fn new_schema_is_appended_after_existing_config() {
         let before = "# ours\npoll = \"5s\" # slow\n";
-        let (_, text) = Offered::split_off(&add_proposal(before).unwrap(), "shop");
+        let text = add_proposal(before).unwrap();
         let expected = "# ours\npoll = \"5s\" # slow\n\n[schemas.shop]\nnot_confirmed = [\"payments.provider_ref\"]\n\n\
             [schemas.shop.tables.payments]\nfrom = 'public.\"Payment\"'\nid = \"id\"\nprovider_ref = \"ref\"\ncreated_at = \"made\"\n";
         assert!(text.starts_with(expected), "{text}");

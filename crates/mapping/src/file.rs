@@ -34,6 +34,10 @@ pub struct MappingSection {
     /// `payments.order_id` and `orders.paid` withhold only the findings that depend on that part.
     #[serde(default)]
     undecided: Vec<UndecidedPart>,
+    /// Tables that may hold your idempotency records or your orders, and that `unstuck init` could not map. Alarms are
+    /// raised, but nothing is reported as OK until you map each table or remove it from this list.
+    #[serde(default)]
+    undecided_tables: Vec<String>,
     /// Tables that a resume need not write. Listing a table ends the warning that your service writes it when it
     /// finishes a payment, or that it looks like an unmapped store of idempotency keys. `SCHEMA.*` names all tables of
     /// a schema.
@@ -84,6 +88,7 @@ impl MappingSection {
             plans: self.plans,
             not_confirmed: self.not_confirmed,
             undecided: self.undecided.into_iter().collect(),
+            undecided_tables: self.undecided_tables,
             ignored_tables: self.ignored_tables,
             accepted_differences: self.accepted_differences,
         };

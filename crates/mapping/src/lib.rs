@@ -66,6 +66,8 @@ pub struct Mapping {
     pub not_confirmed: Vec<String>,
     /// The parts that the provider's charges speak against, and that nobody has decided.
     pub undecided: BTreeSet<UndecidedPart>,
+    /// The tables that may hold idempotency records or orders, and that nobody has mapped or declined.
+    pub undecided_tables: Vec<String>,
     /// The tables to ignore, because they look like idempotency key tables but have nothing to do with payments.
     pub ignored_tables: Vec<String>,
     /// The columns, as `TABLE.COLUMN`, in which a resume may differ from the service.
@@ -361,6 +363,27 @@ impl Mapping {
              {roles}",
             self.file
         ))
+    }
+
+    /// Warns about each table of `undecided_tables` that is not mapped. Its rows may be stuck, and no signal counts them.
+    pub fn undecided_table_warnings(&self) -> impl Iterator<Item = DataWarning> {
+        let bare = |name: &str| name.trim_start_matches("public.").replace('"', "");
+        let is_mapped = move |name: &str| {
+            self.tables
+                .values()
+                .any(|table| bare(&table.from) == bare(name))
+        };
+        let open = self
+            .undecided_tables
+            .iter()
+            .filter(move |name| !is_mapped(name));
+        open.map(|name| DataWarning {
+            what: format!("Whether {name} holds idempotency records or orders is NOT KNOWN."),
+            next: format!(
+                "Run unstuck init to map or decline it, or take it out of undecided_tables in {}.",
+                self.file
+            ),
+        })
     }
 
     /// Warns about unmapped status values. Rows that have one may be stuck, and no signal counts

@@ -6,7 +6,8 @@ use super::sql::cast_id_for_comparison;
 use super::{ColumnRoleSource, Relation, Schema};
 
 /// The column roles of an idempotency record, other than its key, through which a payment row may refer to that record.
-pub(super) const NON_KEY_RECORD_LINK_FIELDS: &[&str] = &["id", "payment_id", "provider_ref"];
+pub(super) const NON_KEY_RECORD_LINK_FIELDS: &[&str] =
+    &["id", "payment_id", "provider_ref", "order_id"];
 
 /// The idempotency scope that is used for a payment without an idempotency record. The payment's id serves as its key.
 const KEYLESS_PAYMENT_SCOPE_SQL: &str = "'payment'::text";

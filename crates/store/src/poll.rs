@@ -214,6 +214,7 @@ pub(crate) async fn run_poll_queries(
         mut warnings,
     } = data_warning::read_data_warnings(shared_state, asking).await;
     warnings.extend(asking.bound.schema.mapping().unmapped_status_warnings());
+    warnings.extend(asking.bound.schema.mapping().undecided_table_warnings());
 
     // The counts come first, because they decide whether the cached lists and slow panels still hold.
     let last_counts = state.counts.take();

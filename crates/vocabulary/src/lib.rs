@@ -1,10 +1,146 @@
-//! The one list of the words in statuses, for `init` and the rehearsal.
+//! The conventional names of tables, columns and statuses. `init` guesses from no other name.
 //!
-//! Words decide only where neither rows nor charges do.
+//! A name counts only as a whole, whatever its case and separators, so `createdAt` is `created_at` and `address_state` is
+//! not `state`. Values come first, and a line that rests on one of these names is written as a guess. Add a name only if
+//! three unrelated schemas use it for this purpose and none for another.
 
 mod words;
 
-pub use words::split_name_into_words;
+pub use words::{Topic, mentions, names_fulfilment, split_name_into_words, state_implied_by_name};
+
+/// Whole names, separated by spaces. Where a table has several of them, the earliest counts.
+#[derive(Debug, Clone, Copy)]
+pub struct Names(&'static str);
+
+impl Names {
+    pub fn position(self, name: &str) -> Option<usize> {
+        let mut names = self.0.split_whitespace();
+        names.position(|known| letters(known).eq(letters(name)))
+    }
+
+    pub fn has(self, name: &str) -> bool {
+        self.position(name).is_some()
+    }
+
+    /// The position of a table's name, which may be in the plural.
+    pub fn position_of_table(self, name: &str) -> Option<usize> {
+        self.position(name.strip_suffix(['s', 'S']).unwrap_or(name))
+    }
+
+    pub fn has_table(self, name: &str) -> bool {
+        self.position_of_table(name).is_some()
+    }
+}
+
+fn letters(name: &str) -> impl Iterator<Item = char> {
+    let letters = name.chars().filter(|c| c.is_alphanumeric());
+    letters.map(|c| c.to_ascii_lowercase())
+}
+
+// Tables, in the singular.
+pub const PAYMENTS: Names =
+    Names("payment_attempt payment payment_transaction charge payment_intent transaction");
+pub const ORDERS: Names = Names("order invoice booking reservation");
+pub const RECORDS: Names =
+    Names("idempotency_key idempotency_record idempotent_request idempotency");
+pub const OUTBOX: Names = Names("outbox outbox_event outbox_message");
+
+// Columns of any table.
+pub const ID: Names = Names("id");
+pub const STATUS: Names = Names("payment_status status state order_status");
+pub const CREATED_AT: Names =
+    Names("created_at created created_on inserted_at created_date date_created creation_date");
+pub const UPDATED_AT: Names =
+    Names("updated_at updated updated_on modified_at modified updated_date date_updated");
+pub const CURRENCY: Names = Names("currency currency_code");
+pub const CUSTOMER_ID: Names = Names("customer_id buyer_id payer_id user_id");
+pub const EMAIL: Names = Names("customer_email buyer_email payer_email email");
+pub const ORDER_ID: Names = Names(
+    "order_id order_number order_reference order_ref order invoice_id booking_id reservation_id",
+);
+pub const PAYMENT_ID: Names =
+    Names("payment_id payment transaction_id attempt_id payment_attempt_id");
+pub const PAID_MARK: Names =
+    Names("paid is_paid success paid_at paid_on captured_at succeeded_at completed_at");
+pub const ERROR: Names = Names(
+    "failure_reason failure_code decline_code last_error error_code failure_message error_message",
+);
+
+// Columns of payments.
+pub const AMOUNT: Names =
+    Names("amount_cents amount_in_cents amount_minor amount total_cents total_amount total");
+pub const PROVIDER: Names =
+    Names("provider payment_provider gateway payment_gateway psp processor connector");
+pub const METHOD: Names = Names("payment_method method payment_method_id");
+pub const METHOD_NAME: Names = Names("code name type");
+pub const PROVIDER_REF: Names = Names(
+    "provider_ref provider_reference provider_payment_id provider_transaction_id psp_reference gateway_ref \
+     gateway_reference gateway_transaction_id stripe_payment_intent_id payment_intent_id charge_id transaction_id",
+);
+pub const PROVIDER_KEY: Names = Names("provider_idempotency_key");
+pub const CARD_LAST4: Names = Names("card_last4 card_last_four last4");
+pub const REFUNDED_MARK: Names = Names("refunded refunded_at");
+pub const FAILED_MARK: Names = Names("failed_at voided_at canceled_at cancelled_at");
+pub const DUE_AT: Names = Names("due_at due_date scheduled_at");
+
+// Columns of orders.
+pub const ORDER_CODE: Names = Names(
+    "order_number order_code order_reference invoice_number booking_number number code reference",
+);
+pub const TOTAL: Names =
+    Names("grand_total total total_cents total_amount total_price amount amount_cents");
+
+// Columns of idempotency records.
+pub const IDEMPOTENCY_KEY: Names = Names("idempotency_key idem_key");
+pub const KEY: Names = Names("idempotency_key idem_key key request_key operation_key");
+pub const FINGERPRINT: Names = Names("request_fingerprint request_hash fingerprint payload_hash");
+pub const RESPONSE_CODE: Names =
+    Names("response_code response_status response_status_code http_status status_code");
+pub const RESPONSE_BODY: Names =
+    Names("response_body response response_payload response_json result");
+pub const LEASE_UNTIL: Names =
+    Names("locked_until lease_until lease_expires_at lease_expires_on lock_expires_at");
+pub const LOCKED_AT: Names = Names("locked_at claimed_at");
+pub const LEASE_HOLDER: Names = Names("locked_by lease_owner lease_owner_id worker_id");
+pub const ATTEMPT: Names = Names("attempt attempts attempt_count");
+pub const EXPIRES_AT: Names = Names("expires_at");
+pub const RECOVERY_POINT: Names = Names("recovery_point");
+
+// Columns of other tables.
+pub const SENT_MARK: Names = Names("published_at sent_at processed_at published sent processed");
+pub const HTTP_STATUS: Names =
+    Names("status status_code response_code response_status http_status");
+
+// Recovery points.
+pub const POINTS_NOT_SENT: Names = Names("started created");
+pub const POINTS_MAYBE_SENT: Names = Names("provider_called calling_provider charging");
+pub const POINTS_CHARGED: Names = Names("charged");
+pub const POINTS_FINISHED: Names = Names("finished done completed");
+
+// Statuses.
+/// Money is held. Some services call a captured payment so too.
+pub const HELD: Names = Names("authorized authorised");
+pub const UNPAID_ORDER: Names = Names(
+    "pending unpaid cart draft awaiting_payment pending_payment payment_pending arranging_payment",
+);
+const PLAINLY_PAID: Names = Names("paid succeeded success successful");
+
+#[rustfmt::skip] // a table reads best in rows
+const STATUSES: &[(MappedPaymentState, Names)] = &[
+    (MappedPaymentState::Created, Names("created new draft initialized")),
+    (MappedPaymentState::Open, Names(
+        "pending processing in_progress started running initiated queued open unpaid awaiting_payment pending_payment \
+         capturing requires_payment_method requires_confirmation requires_action requires_capture",
+    )),
+    (MappedPaymentState::Open, HELD),
+    (MappedPaymentState::Unknown, Names("unknown timeout timed_out")),
+    (MappedPaymentState::Succeeded, PLAINLY_PAID),
+    (MappedPaymentState::Succeeded, Names("captured charged settled completed complete confirmed done finished")),
+    (MappedPaymentState::Refunded, Names("refunded partially_refunded")),
+    (MappedPaymentState::Failed, Names(
+        "failed failure error errored declined rejected canceled cancelled expired abandoned void voided payment_failed",
+    )),
+];
 
 /// The payment states to which a service's status values are mapped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -17,287 +153,31 @@ pub enum MappedPaymentState {
     Failed,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum StatusMeaning {
-    Is(MappedPaymentState),
-    /// The status means that the money is on hold. It counts as paid if the table has no status for a later stage, and
-    /// otherwise as still open.
-    Held,
-    /// The status says that the payment was reversed. This counts as refunded, or as never captured if the service has
-    /// no status beyond an authorisation.
-    Reversed,
+pub fn conventional_state(status: &str) -> Option<MappedPaymentState> {
+    let mut statuses = STATUSES.iter();
+    let (state, _) = statuses.find(|(_, names)| names.has(status))?;
+    Some(*state)
 }
 
-use StatusMeaning::{Held, Is, Reversed};
-
-/// The words that give a payment status its meaning. The first list with a word of the status decides: `payment_failed`
-/// is failed, and `awaiting_payment` is open.
-const STATUS_WORD_MEANINGS: &[(StatusMeaning, &str)] = &[
-    (
-        Is(MappedPaymentState::Unknown),
-        "timeout timedout unknown indeterminate uncertain ambiguous doubt indoubt inconclusive reconciling reconciliation unconfirmed unresolved desconocido unbekannt inconnu",
-    ),
-    (
-        Is(MappedPaymentState::Refunded),
-        "refund* reembols* erstattet rimborsat* rembours* estornad* devuelt* chargeback* chargedback dikembalikan iade",
-    ),
-    (Reversed, "reversed reversal reverse revertid*"),
-    (
-        Is(MappedPaymentState::Failed),
-        "fail* error errored erred declin* reject* cancel* void* expir* abort* bounc* denied refus* \
-         deny blocked unsuccessful exhausted dead deadletter compensated rolledback superseded terminated lapsed \
-         return* abandon* invalid uncollectible insufficient fallid* rechazad* anulad* vencid* fehlgeschlagen \
-         storniert abgelehnt abgebrochen abgelaufen gagal dibatalkan ditolak kadaluarsa kedaluwarsa batal echou* echec \
-         annul* rifiutat* fallit* scadut* recusad* falhou falha negad* mislukt geannuleerd basarisiz iptal odrzucon* \
-         anulowan* ko nok",
-    ),
-    (
-        Is(MappedPaymentState::Open),
-        "pending process processing progress wait* await* requir* need* submit* sending flight transit queue* run* start* \
-         input incomplete due overdue challenge uncaptured attempted enqueued inflight inprogress compensating \
-         broadcast* unpaid unsettled open initiat* prepared ready schedul* paus* hold review retry* retri* locked busy working \
-         validat* verifying verification executing dispatched partial* unprocessed lock* pendient* procesando proceso \
-         offen bearbeitung laeuft lauft lauf ausstehend wartend attente cours traitement attesa corso elaborazione \
-         pendente processando andamento aguardando menunggu diproses proses tertunda behandeling openstaand beklemede \
-         isleniyor oczekuj* przetwarz* abiert* aberto ouvert* aperto",
-    ),
-    (
-        Is(MappedPaymentState::Created),
-        "new created creat* draft* request* registered init initial initiali* checkout nuevo creado neu erstellt entwurf nouveau cree baru dibuat novo criado nieuw",
-    ),
-    (
-        Held,
-        "funded verified authori* approv* accepted sent held reserved preauth* autoriz* autoris* genehmigt aprob* aprovad*",
-    ),
-    (
-        Is(MappedPaymentState::Succeeded),
-        "success* succeed* released paid complet* captur* settl* confirm* done finish* ok posted charged collected cleared \
-         executed processed transferred disbursed fulfilled credited won deposited delivered shipped reconciled pagad* pago paga pagat* \
-         exitos* exito bezahlt erledigt fertig abgeschlossen berhasil sukses selesai lunas dibayar reussi* paye payee \
-         effectu* termine terminee terminad* riuscit* completat* concluid* sucesso betaald voltooid voldaan basarili odendi tamamlandi \
-         oplacon* zakonczon* used",
-    ),
-];
-
-/// Words such as `capturing` that begin like a final payment status, but name an action that has not ended.
-const IN_PROGRESS_STATUS_WORDS: &[&str] = &[
-    "capturing",
-    "settling",
-    "confirming",
-    "completing",
-    "finishing",
-    "authorizing",
-    "authorising",
-    "charging",
-    "paying",
-    "canceling",
-    "cancelling",
-    "voiding",
-];
-
-/// Parts of the statuses which say that the goods are on their way.
-const FULFILMENT_WORDS: &[&str] = &[
-    "shipped",
-    "dispatched",
-    "delivered",
-    "fulfilled",
-    "packed",
-    "transit",
-];
-
-/// The statuses that say nothing but that the payment was paid.
-const PLAINLY_PAID: [&str; 4] = ["paid", "succeeded", "success", "successful"];
-
-/// Returns the state of each status value, in the order given. `None` stands for a value whose meaning is unclear.
-pub fn classify_status_values(status_words: &[String]) -> Vec<Option<MappedPaymentState>> {
-    // WooCommerce is processing an order once it is paid. Its plain statuses are told by `on-hold`.
-    let has_on_hold = status_words.iter().any(|word| word == "on-hold");
-    let meaning_here = |word: &String| match word.as_str() {
-        "wc-processing" => Some(Is(MappedPaymentState::Succeeded)),
-        "processing" if has_on_hold => Some(Is(MappedPaymentState::Succeeded)),
-        word => status_meaning(word),
-    };
-    let meanings: Vec<Option<StatusMeaning>> = status_words.iter().map(meaning_here).collect();
-    let has_end = meanings.contains(&Some(Is(MappedPaymentState::Succeeded)));
-    let state = |meaning: Option<StatusMeaning>| match (meaning?, has_end) {
-        (Is(state), _) => Some(state),
-        (Held, true) => Some(MappedPaymentState::Open),
-        (Held, false) => Some(MappedPaymentState::Succeeded),
-        (Reversed, true) => Some(MappedPaymentState::Refunded),
-        (Reversed, false) => Some(MappedPaymentState::Failed),
-    };
-    meanings.into_iter().map(state).collect()
-}
-
-/// Returns the payment state that the name of a timestamp column, such as `captured_at`, implies.
-pub fn state_implied_by_name(name: &str) -> Option<MappedPaymentState> {
-    match status_meaning(name)? {
-        Is(state) => Some(state),
-        Held => Some(MappedPaymentState::Open),
-        Reversed => Some(MappedPaymentState::Refunded),
-    }
-}
-
-/// Whether a status that reads as a failure may as well say that the money was given back.
-pub fn may_mean_refunded(status: &str) -> bool {
-    let words = split_name_into_words(status);
-    words
-        .iter()
-        .any(|word| word.starts_with("return") || word.starts_with("revers"))
-}
-
-/// Whether a status names a stage that comes after paying, such as `shipped`.
-pub fn names_fulfilment(status: &str) -> bool {
-    let status = status.to_lowercase();
-    let is_still_due = ["un", "not", "to", "await"]
-        .iter()
-        .any(|start| status.starts_with(start));
-    !is_still_due && FULFILMENT_WORDS.iter().any(|word| status.contains(word))
-}
-
+/// Whether a status says nothing but that the payment was paid.
 pub fn is_plainly_paid(status: &str) -> bool {
-    matches!(split_name_into_words(status).as_slice(), [word] if PLAINLY_PAID.contains(&word.as_str()))
-}
-
-/// Whether a status says that money is held, as `Authorized` does.
-pub fn is_authorisation_hold_status(status: &str) -> bool {
-    status_meaning(status) == Some(Held)
-}
-
-/// Returns the meaning of a status that combines an action with its progress, such as `void_pending`, which none of its
-/// words has alone.
-fn compound_status_meaning(reported: &[String]) -> Option<StatusMeaning> {
-    let has = |stems: &[&str]| {
-        reported
-            .iter()
-            .any(|word| stems.iter().any(|stem| word.starts_with(stem)))
-    };
-    let is_under_way = has(&[
-        "pending",
-        "request",
-        "initiat",
-        "progress",
-        "processing",
-        "await",
-    ]);
-    let has_failed = has(&["fail", "reject", "declin", "error"]);
-    let is_not_undone = has(&["void", "cancel", "revers"]) && (is_under_way || has_failed);
-    let may_be_retried =
-        has_failed && has(&["retry", "transient", "temporar"]) && !has(&["non", "no", "exhaust"]);
-    let is_running = has(IN_PROGRESS_STATUS_WORDS) && !has_failed;
-    let is_not_refunded = has(&["refund"]) && (is_under_way || has_failed || has(&["refunding"]));
-    let is_partly_captured = has(&["partial"]) && has(&["captured", "charged"]);
-    if is_not_refunded || is_partly_captured {
-        Some(Is(MappedPaymentState::Succeeded))
-    } else if is_not_undone || may_be_retried || is_running {
-        Some(Is(MappedPaymentState::Open))
-    } else if has(&["not"]) && has(&["started", "sent", "initiated", "submitted"]) {
-        Some(Is(MappedPaymentState::Created))
-    } else {
-        None
-    }
-}
-
-fn status_meaning(status: &str) -> Option<StatusMeaning> {
-    let mut reported = split_name_into_words(status);
-    if let Some(meaning) = compound_status_meaning(&reported) {
-        return Some(meaning);
-    }
-    reported.push(reported.concat());
-    let has = |known: &str| match known.strip_suffix('*') {
-        Some(stem) => reported.iter().any(|word| word.starts_with(stem)),
-        None => reported.iter().any(|word| word == known),
-    };
-    let negated = reported
-        .iter()
-        .any(|word| ["not", "no", "non", "nicht", "un"].contains(&word.as_str()));
-    let found = STATUS_WORD_MEANINGS
-        .iter()
-        .find(|(_, words)| words.split_whitespace().any(has))
-        .map(|(meaning, _)| *meaning);
-    match (found, negated) {
-        (Some(Is(MappedPaymentState::Succeeded)), true) => Some(Is(MappedPaymentState::Open)),
-        (found @ Some(Is(MappedPaymentState::Failed)), true) if has("retry*") => found,
-        (found, false) => found,
-        (Some(_) | None, true) => None,
-    }
+    PLAINLY_PAID.has(status)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::MappedPaymentState::{Created, Failed, Open, Refunded, Succeeded, Unknown};
     use super::*;
 
-    fn classify_space_separated_statuses(text: &str) -> Vec<Option<MappedPaymentState>> {
-        let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
-        classify_status_values(&words)
-    }
-
     #[test]
-    fn status_is_classified_by_its_decisive_word_in_any_position() {
-        let reported = classify_space_separated_statuses(
-            "NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid",
-        );
+    fn a_name_counts_only_as_a_whole() {
+        assert!(CREATED_AT.has("createdAt") && PAYMENTS.has_table("PaymentTransactions"));
+        assert!(!STATUS.has("address_state") && !PAYMENTS.has_table("payment_methods"));
         assert_eq!(
-            reported,
-            [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some)
+            conventional_state("PAID"),
+            Some(MappedPaymentState::Succeeded)
         );
-        assert_eq!(
-            classify_space_separated_statuses("EN_ATTENTE bezahlt gagal rechazado"),
-            [Open, Succeeded, Failed, Failed].map(Some)
-        );
-        assert_eq!(
-            classify_space_separated_statuses("Q7 disputed received"),
-            [None, None, None],
-            "could be anything"
-        );
-    }
-
-    #[test]
-    fn status_processing_is_paid_only_in_woocommerce() {
-        assert_eq!(
-            classify_space_separated_statuses("wc-processing"),
-            [Some(Succeeded)]
-        );
-        assert_eq!(
-            classify_space_separated_statuses("on-hold processing"),
-            [Open, Succeeded].map(Some)
-        );
-        assert_eq!(
-            classify_space_separated_statuses("pending processing"),
-            [Open, Open].map(Some)
-        );
-    }
-
-    #[test]
-    fn pending_or_failed_refund_void_or_capture_does_not_count_as_done() {
-        assert_eq!(
-            classify_space_separated_statuses(
-                "refund_pending refund_failed void_failed capturing FAILED_RETRYABLE not_started"
-            ),
-            [Succeeded, Succeeded, Open, Open, Open, Created].map(Some)
-        );
-        assert_eq!(
-            classify_space_separated_statuses(
-                "capture_failed FAILED_NON_RETRYABLE terminated partial_charged"
-            ),
-            [Failed, Failed, Failed, Succeeded].map(Some)
-        );
-        assert_eq!(
-            classify_space_separated_statuses("no_payment_required"),
-            [None]
-        );
-    }
-
-    #[test]
-    fn authorised_status_counts_as_paid_only_without_a_later_status() {
-        assert_eq!(
-            classify_space_separated_statuses("AUTHORIZED COMPLETED REVERSED"),
-            [Open, Succeeded, Refunded].map(Some)
-        );
-        assert_eq!(
-            classify_space_separated_statuses("APPROVED DECLINED REVERSED"),
-            [Succeeded, Failed, Failed].map(Some)
-        );
+        for status in ["not_paid", "delivered", "refund_failed", "OK"] {
+            assert_eq!(conventional_state(status), None, "{status}");
+        }
     }
 }

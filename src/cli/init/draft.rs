@@ -83,9 +83,7 @@ impl ConfigDraft<'_> {
             (providers.is_empty() && provider_section::uses_stripe(found)).then_some(STRIPE);
         let name = self.provider.as_deref().or(future);
         let mut mapping = found.table_mapping_for_config_file(name);
-        found.assign_provider_section_names(&mut mapping, name, |kind, method| {
-            provider_section::section_name_for_method(providers, kind, method)
-        });
+
         // Only a single provider is implied for rows that do not name theirs.
         if let (Some(payments), Some(provider)) = (&mut mapping.payments, &self.provider)
             && providers.len() > 1
@@ -109,7 +107,7 @@ impl ConfigDraft<'_> {
             schema: &self.schema,
             mapping: &self.proposed_mapping(),
             declined: &self.found.declined,
-            is_checked_with_provider: self.found.comparison.has_charges(),
+
             ignored_tables: &self.ignored_tables,
             links: self
                 .provider

@@ -327,6 +327,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
                 found.confirm(Relation::Payments, entry.role, entry.source.clone());
             }
         }
+        found.confirm_names();
         let proposal = &mut found.proposal;
         if let Some(payments) = &mut proposal.payments {
             payments.basis = Basis::Answered;

@@ -2,8 +2,7 @@
 
 use config::settings::Settings;
 use discover::{
-    ChargeComparison, Correction, DatabaseInspector, DiscoveredDatabase, EarlierRun,
-    provider_section, write,
+    ChargeComparison, Correction, DatabaseInspector, DiscoveredDatabase, provider_section, write,
 };
 use document::{Document, Text, Tone};
 use monitor::store_error::StoreError;
@@ -21,16 +20,15 @@ const CHARGES_THAT_NEED_ROWS: usize = 5;
 
 pub struct TableSearch<'a> {
     pub inspector: DatabaseInspector<'a>,
-    earlier: EarlierRun,
 }
 
 impl<'a> TableSearch<'a> {
-    pub fn new(inspector: DatabaseInspector<'a>, earlier: EarlierRun) -> Self {
-        Self { inspector, earlier }
+    pub fn new(inspector: DatabaseInspector<'a>) -> Self {
+        Self { inspector }
     }
 
     pub fn has_earlier_mapping(&self) -> bool {
-        self.earlier.has_mapping()
+        self.inspector.follows_file()
     }
 
     /// Returns the draft of a configuration with the tables that the dashboard needs.
@@ -47,7 +45,7 @@ impl<'a> TableSearch<'a> {
         // Unless there is exactly one provider, the tables have to say which one to ask.
         let mut found = DiscoveredDatabase::default();
         if providers.len() != 1 {
-            found = Box::pin(self.discover()).await;
+            found = Box::pin(self.inspector.discover()).await;
         }
         if let Some(answers) = &mut answers
             && setup.parse_config(&base)?.providers.is_empty()
@@ -72,7 +70,7 @@ impl<'a> TableSearch<'a> {
                 Ok(provider) => Box::pin(self.inspector.add_provider(provider)).await,
                 Err(why) => failure = Some(format!("{why}. Correct that and run init again")),
             }
-            found = Box::pin(self.discover()).await;
+            found = Box::pin(self.inspector.discover()).await;
         }
 
         if let Some(answers) = answers
@@ -88,7 +86,7 @@ impl<'a> TableSearch<'a> {
             .await
         {
             found.answer_payments_table(Some(&table));
-            Box::pin(self.revise(&mut found)).await;
+            Box::pin(self.inspector.revise(&mut found)).await;
         }
         if found.proposal.payments.is_none() && found.proposal.records.is_none() {
             return Err(no_table_failure(&found, adapter.as_ref()));
@@ -118,28 +116,6 @@ impl<'a> TableSearch<'a> {
         })
     }
 
-    /// Proposes a mapping, with what the file says as answers.
-    async fn discover(&mut self) -> DiscoveredDatabase {
-        let mut found = self.inspector.discover().await;
-        if self.earlier.answer_payments_table(&mut found) {
-            self.inspector.revise(&mut found).await;
-        }
-        if self.earlier.has_mapping() {
-            self.earlier.apply_to(&mut found);
-            self.revise(&mut found).await;
-        }
-        found
-    }
-
-    async fn revise(&mut self, found: &mut DiscoveredDatabase) {
-        self.inspector.revise(found).await;
-        self.earlier.apply_to(found);
-    }
-
-    pub fn lacks_orders(&self, found: &DiscoveredDatabase) -> bool {
-        found.lacks_order_table() && !self.earlier.has_orders()
-    }
-
     /// Makes a person's corrections, and proposes again what follows from them. `answer` adds what only the proposal
     /// can hold, such as a reference to the orders.
     pub async fn correct(
@@ -155,7 +131,7 @@ impl<'a> TableSearch<'a> {
         }
         answer(&mut draft.found);
         self.read_file_again(draft);
-        Box::pin(self.revise(&mut draft.found)).await;
+        Box::pin(self.inspector.revise(&mut draft.found)).await;
         draft.found.settle();
         Ok(())
     }
@@ -163,7 +139,7 @@ impl<'a> TableSearch<'a> {
     /// Takes the draft's text, which a person has edited, as the file of an earlier run.
     pub async fn start_from_text(&mut self, draft: &mut ConfigDraft<'_>) {
         self.read_file_again(draft);
-        draft.found = Box::pin(self.discover()).await;
+        draft.found = Box::pin(self.inspector.discover()).await;
         draft.found.settle();
     }
 
@@ -171,7 +147,7 @@ impl<'a> TableSearch<'a> {
     pub fn read_file_again(&mut self, draft: &ConfigDraft<'_>) {
         let settings = draft.setup.resolve_settings(&draft.base).ok();
         let mapping = settings.and_then(|settings| settings.mapping);
-        self.earlier = EarlierRun::read(&draft.base, mapping.as_ref());
+        self.inspector.follow_file(mapping);
     }
 }
 
@@ -183,6 +159,20 @@ fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
     }
     for sentence in &found.evidence {
         page.add_item("  ", sentence.as_str());
+    }
+    for table in &found.proposal.open_tables {
+        let content = if table.relation == mapping::Relation::Orders {
+            "orders"
+        } else {
+            "idempotency records"
+        };
+        page.add_item(
+            "  ",
+            format!(
+                "{} may hold your {content}, and is not mapped: {}.",
+                table.name, table.evidence
+            ),
+        );
     }
     if found.comparison.has_charges() && !found.links.is_empty() {
         page.details(|page| {

@@ -1,4 +1,4 @@
-//! A second `init` keeps answers and removals, and revises guesses.
+//! A second `init` reviews the file, and merges no guesses into it.
 
 use super::conversation::{REVIEW, TURN_ON, converse, set_up_resuming};
 use super::recovery::{assert_has_lines, configuration, init};
@@ -49,19 +49,12 @@ async fn a_removed_table_stays_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guess_is_revised_unless_a_person_has_changed_it() {
-    for (edited, expected) in [
-        ("EUR", "currency = \"currency\""),
-        ("CHF", "currency = { value = \"CHF\" }"),
-    ] {
-        let shop = Shop::start("ALTER TABLE payments DROP currency").await;
-        assert_has_lines(
-            &init(&shop.place),
-            "not_confirmed = [\"payments.currency\"]",
-        );
-        shop.edit("EUR", edited);
-        shop.execute("ALTER TABLE payments ADD currency text NOT NULL DEFAULT 'EUR'")
-            .await;
-        assert_has_lines(&init(&shop.place), expected);
-    }
+async fn what_a_second_run_could_guess_stays_out_of_the_file() {
+    let shop = Shop::start("ALTER TABLE payments DROP currency").await;
+    let text = init(&shop.place);
+    shop.execute(&format!(
+        "ALTER TABLE payments ADD currency text NOT NULL DEFAULT 'EUR', ADD user_id int; {ORDERS}"
+    ))
+    .await;
+    assert_eq!(init(&shop.place), text);
 }

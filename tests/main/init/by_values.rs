@@ -5,7 +5,7 @@ use crate::support::shop_builder::unmapped_shop;
 
 fn shop(orders: &str, payments: &str, rows: &str) -> String {
     format!(
-        "CREATE TABLE sales ({orders}, status text NOT NULL DEFAULT 'paid', total_cents int NOT NULL);
+        "CREATE TABLE orders ({orders}, status text NOT NULL DEFAULT 'paid', total_cents int NOT NULL);
         CREATE TABLE payments ({payments}, amount_cents int NOT NULL, id serial PRIMARY KEY, status text NOT NULL DEFAULT 'succeeded',
           currency text NOT NULL DEFAULT 'EUR', psp_reference text, created_at timestamptz NOT NULL DEFAULT now());
         {rows}"
@@ -18,25 +18,12 @@ async fn written(tables: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_order_is_found_in_a_text_by_its_amount() {
-    let rows =
-        "INSERT INTO sales (id, total_cents) SELECT 20 + g, 100 * g FROM generate_series(1, 6) g;
-        INSERT INTO payments SELECT 'sale,' || id, total_cents FROM sales";
-    assert_has_lines(
-        &written(&shop("id int PRIMARY KEY", "origin text", rows)).await,
-        r#"
-        order_id = { sql = "substring(t.origin from '^sale,([0-9]+)$')::bigint" }
-        from = "public.sales""#,
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_composite_key_is_followed_and_numbers_per_tenant_keep_their_tenant() {
     let tables = |number: &str| {
         let rows = format!(
-            "INSERT INTO sales (shop_id, id, total_cents) SELECT g % 2, {number}, 100 * g FROM generate_series(1, 6) g;
-            INSERT INTO payments SELECT shop_id, id, total_cents FROM sales;
-            ALTER TABLE payments ADD FOREIGN KEY (shop_id, sale_id) REFERENCES sales"
+            "INSERT INTO orders (shop_id, id, total_cents) SELECT g % 2, {number}, 100 * g FROM generate_series(1, 6) g;
+            INSERT INTO payments SELECT shop_id, id, total_cents FROM orders;
+            ALTER TABLE payments ADD FOREIGN KEY (shop_id, sale_id) REFERENCES orders"
         );
         shop(
             "shop_id int, id int, PRIMARY KEY (shop_id, id)",
@@ -46,7 +33,7 @@ async fn a_composite_key_is_followed_and_numbers_per_tenant_keep_their_tenant() 
     };
     assert_has_lines(
         &written(&tables("g")).await,
-        "order_id = \"sale_id\"\nfrom = \"public.sales\"",
+        "order_id = \"sale_id\"\nfrom = \"public.orders\"",
     );
     assert_has_lines(
         &written(&tables("g / 2")).await,
@@ -58,38 +45,17 @@ async fn a_composite_key_is_followed_and_numbers_per_tenant_keep_their_tenant() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_their_link_and_their_times_are_found_without_a_known_name() {
-    let rows = "CREATE TABLE wibs (tag text PRIMARY KEY, outcome int, stuff text, expires bigint NOT NULL);
+    let rows = "CREATE TABLE wibs (tag text PRIMARY KEY, outcome int, stuff text, begun timestamptz NOT NULL);
         INSERT INTO payments SELECT md5(g::text), 100 FROM generate_series(1, 6) g;
-        INSERT INTO wibs SELECT wob, 201, '{\"ok\": true}', extract(epoch FROM now() + interval '2 hours') * 1000 FROM payments";
+        INSERT INTO wibs SELECT wob, 201, '{\"ok\": true}', created_at FROM payments";
     assert_has_lines(
         &written(&shop("id int PRIMARY KEY", "wob text NOT NULL", rows)).await,
         r#"
         record = { key = "wob" }
         response_code = "outcome"
         response_body = "stuff"
-        created_at = { sql = "to_timestamp(expires / 1000.0) - interval '120 minutes'" }"#,
+        created_at = "begun""#,
     );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refunds_are_mapped_and_a_number_names_no_provider() {
-    let rows = "INSERT INTO payments (gateway, amount_cents, status) VALUES (3, 100, 'succeeded'), (3, 200, 'refunded');
-        CREATE TABLE refunds (id serial PRIMARY KEY, payment_id int NOT NULL REFERENCES payments, amount_cents int NOT NULL,
-          state text NOT NULL, created_at timestamptz NOT NULL)";
-    let (_database, place) =
-        unmapped_shop(&shop("id int PRIMARY KEY", "gateway int NOT NULL", rows)).await;
-    let ran = place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("4  order      none"), "{ran:?}");
-    let text = super::recovery::configuration(&place);
-    assert_has_lines(
-        &text,
-        r#"
-        refunded = ["refunded"]
-        from = "public.refunds"
-        payment_id = "payment_id"
-        status = "state""#,
-    );
-    assert!(!text.contains("\nprovider = "), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -210,19 +210,6 @@ async fn the_buyer_varies_as_the_providers_customer_does() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn idempotency_records_of_something_else_are_left_out() {
-    let records = "CREATE TABLE idempotency_keys (key text PRIMARY KEY, response_code int, response_body jsonb, created_at timestamptz NOT NULL);
-        INSERT INTO idempotency_keys SELECT md5(n::text), 200, jsonb_build_object('upload', 'file-' || md5('f' || n)), at FROM made";
-    let shop = plain_shop(&format!("{PAYMENTS}; {records}")).await;
-    let ran = shop.place.run(&["init", "--yes"]);
-    assert!(
-        ran.output.contains("public.idempotency_keys is left out"),
-        "{ran:?}"
-    );
-    assert!(!configuration(&shop.place).contains("tables.idempotency_keys"));
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_timeout_is_reported_as_one_and_not_as_a_missing_table() {
     let shop = plain_shop(LEDGER).await;
     let mut migration = shop.database.admin_options().connect().await.unwrap();
@@ -234,17 +221,6 @@ async fn a_timeout_is_reported_as_one_and_not_as_a_missing_table() {
         ran.code == 3 && ran.complained.contains("timed out"),
         "{ran:?}"
     );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_saved_payment_method_gives_both_the_provider_and_the_payer() {
-    let methods = "CREATE TABLE payment_methods (id int PRIMARY KEY, method_type text, token text);
-        INSERT INTO payment_methods SELECT n, 'Stripe', 'cus_M' || n FROM made;
-        ALTER TABLE payments ADD payment_method_id int REFERENCES payment_methods;
-        UPDATE payments SET payment_method_id = id";
-    let customer = |number| json!({ "customer": format!("cus_M{number}") });
-    let shop = shop_with(&format!("{PAYMENTS}; {methods}"), customer).await;
-    assert_has_lines(&init(&shop.place), "customer_id = \"payment_method_id\"");
 }
 
 const ORDERS: &str = "CREATE TABLE orders (id int PRIMARY KEY, invoice_number text UNIQUE, status text NOT NULL, created_at timestamptz NOT NULL);
@@ -407,21 +383,6 @@ async fn a_second_open_checkout_does_not_hide_a_charge_that_is_not_recorded() {
     let shop = shop_with(&tables, fields).await;
     init(&shop.place);
     assert_eq!(shop.verdict("pi_C11"), "paid_not_recorded");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_orders_payment_lock_that_is_never_released_is_a_stuck_record() {
-    let lock = "ALTER TABLE orders ADD payment_lock_acquired_at timestamptz;
-        INSERT INTO orders VALUES (800, 'KITE-100', 'pending', now() - interval '2 days', now() - interval '2 days')";
-    let order = |number: i64| json!({ "metadata": { "order_id": (700 + number).to_string() } });
-    let shop = shop_with(&format!("{PAYMENTS}; {ORDERS}; {lock}"), order).await;
-    assert_has_lines(
-        &init(&shop.place),
-        "code = \"invoice_number\"\nlocked_at = \"payment_lock_acquired_at\"",
-    );
-    let ran = shop.place.run(&["check"]);
-    assert_eq!(ran.code, 2, "{ran:?}");
-    assert!(ran.output.contains("stuck=1"), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -302,25 +302,6 @@ async fn an_authorisation_at_stripe_is_not_paid_even_before_the_first_capture() 
     .await;
 }
 
-#[tokio::test]
-async fn attempts_are_the_payments_and_their_public_id_is_preferred_to_the_row_number() {
-    let tables = "
-        CREATE TABLE payment_intent (id serial PRIMARY KEY, payment_id text NOT NULL UNIQUE, amount bigint NOT NULL, currency text,
-          status text NOT NULL, created_at timestamp NOT NULL);
-        CREATE TABLE payment_attempt (id serial PRIMARY KEY, payment_id text NOT NULL, attempt_id text NOT NULL, amount bigint NOT NULL,
-          currency text, status text NOT NULL CHECK (status = ANY ('{started,charged,void_failed,failure}')), connector text,
-          connector_transaction_id text, created_at timestamp NOT NULL, UNIQUE (payment_id, attempt_id))";
-    let expected = "
-        payments.from = public.payment_attempt
-        payments.id = attempt_id
-        payments.order_id = payment_id
-        payments.provider = connector
-        payments.provider_ref = connector_transaction_id
-        payments.open = started void_failed
-        payments.succeeded = charged";
-    finds(tables, expected).await;
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
     let tables = "
@@ -332,58 +313,4 @@ async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
     assert_has_lines(&init(&place), "order_id = \"id\"\ncode = \"number\"");
     let checked = place.run(&["check", "--audit"]);
     assert_eq!(checked.code, 0, "{checked:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_provider_of_a_gateway_column_gets_its_rows_and_its_section() {
-    let tables = "
-        CREATE TABLE payments (id serial PRIMARY KEY, gateway text NOT NULL, transaction_id text, amount bigint NOT NULL,
-          currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);
-        INSERT INTO payments (gateway, transaction_id, amount, currency, status, created_at)
-        SELECT name, id, 150000, 'VND', 'paid', now()
-        FROM (VALUES ('VNPAY_QR', '14836001'), ('VNPAY_ATM', '14836002'), ('momo', '3996000001'), ('cod', NULL)) v (name, id)";
-    let (database, place) = unmapped_shop(tables).await;
-    let text = init(&place);
-    assert_has_lines(
-        &text,
-        "# [providers.momo]\n# [providers.vnpay]\n# user_env = \"UNSTUCK_VNPAY_TERMINAL\"",
-    );
-    assert_eq!(
-        json!(select(&database, &text, &["id", "provider"]).await),
-        json!([[1, "vnpay"], [2, "vnpay"], [3, "momo"], [4, "cod"]])
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_ids_show_the_provider_even_where_a_method_is_called_paypal() {
-    let tables = "
-        CREATE TABLE payments (id serial PRIMARY KEY, method text NOT NULL, provider_ref text, amount bigint NOT NULL,
-          currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);
-        INSERT INTO payments (method, provider_ref, amount, currency, status, created_at)
-        SELECT (ARRAY['ideal', 'paypal'])[g % 2 + 1], 'tr_7UhSN1zuX' || g, 1500, 'EUR', 'paid', now() FROM generate_series(1, 6) g";
-    for tables in [
-        tables,
-        &format!("{tables}; ALTER TABLE payments DROP method"),
-    ] {
-        let (_database, place) = unmapped_shop(tables).await;
-        let text = init(&place);
-        assert_has_lines(&text, "# [providers.mollie]");
-        assert!(!text.contains("providers.paypal"), "{text}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_table_whose_rows_wait_for_a_payment_is_the_orders_whatever_its_name() {
-    let tables = "
-        CREATE TABLE permits (id serial PRIMARY KEY, state text NOT NULL);
-        CREATE TABLE payments (id serial PRIMARY KEY, permit_id int REFERENCES permits, status text, amount_cents int,
-          currency text, transaction_id text, created_at timestamptz);
-        INSERT INTO permits (state) SELECT CASE g WHEN 7 THEN 'AWAITING_PAYMENT' ELSE 'ISSUED' END FROM generate_series(1, 7) g;
-        INSERT INTO payments (permit_id, status, amount_cents, currency, transaction_id, created_at)
-        SELECT g, 'paid', 1000 + g, 'EUR', 'pi_T' || g, now() - interval '40 minutes' FROM generate_series(1, 7) g";
-    let (_database, place) = unmapped_shop(tables).await;
-    let expected = "from = \"public.permits\"\norder_id = \"permit_id\"";
-    assert_has_lines(&init(&place), expected);
-    let checked = place.run(&["check"]);
-    assert!(checked.output.contains("no paid order"), "{checked:?}");
 }

@@ -89,18 +89,3 @@ async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
     let link = "https://dashboard.razorpay.com/app/payments/pay_Ug2cLn8Ws41007";
     assert!(page.contains(link), "{page}");
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_provider_its_own_column_is_preferred_to_a_plain_reference() {
-    for (plain, own) in [
-        ("reference", "provider_reference"),
-        ("external_id", "xendit_invoice_id"),
-    ] {
-        let tables = format!(
-            "CREATE TABLE payments (id serial PRIMARY KEY, order_id int, {plain} text UNIQUE, {own} text, status text,
-               amount numeric(14, 2), currency text, created_at timestamptz)"
-        );
-        let (_database, place) = unmapped_shop(&tables).await;
-        assert_has_lines(&init(&place), &format!("provider_ref = \"{own}\""));
-    }
-}

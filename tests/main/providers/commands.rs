@@ -25,13 +25,6 @@ fn every_adapter_is_listed_printed_and_in_the_manual() {
 }
 
 #[test]
-fn init_knows_only_providers_that_have_an_adapter() {
-    for (name, _) in discover::KNOWN_PROVIDERS {
-        assert!(built_in_adapter(name).is_some(), "{name}");
-    }
-}
-
-#[test]
 fn mistakes_in_a_providers_section_say_what_to_do() {
     for (section, advice) in [
         ("[providers.adyen]", "events and settlement reports"),

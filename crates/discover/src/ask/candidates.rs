@@ -1,33 +1,19 @@
 //! The tables and columns that a person may choose from, with counts from their newest rows.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use super::Answers;
 use crate::infer::basis::Candidate;
 use crate::infer::field::ParentTable;
-use crate::infer::names::roles;
-use crate::infer::names::scoring::{ColumnScoringRules, score_candidate_column};
 use crate::infer::orders::reference;
-use crate::infer::payments::named_table;
-use crate::infer::proposal::ProposedTableMapping;
-use crate::sample::catalogue::{CatalogueColumn, CatalogueForeignKey, Table};
-use crate::sample::row::{self, Row};
+use crate::infer::orders::total::TotalFit;
+use crate::infer::payments::offers::Offer;
+use crate::infer::{conventional, records};
+use crate::sample::catalogue::{CatalogueForeignKey, Table};
 use crate::sample::{Missing, Sample, Sampled};
 use crate::{DatabaseInspector, DiscoveredDatabase};
 
 const MAX_CANDIDATES: usize = 5;
-
-const ASKED_ROLES: &[&ColumnScoringRules] = &[
-    &roles::ID_COLUMN_RULES,
-    &roles::ORDER_ID_COLUMN_RULES,
-    &roles::AMOUNT_COLUMN_RULES,
-    &roles::CURRENCY_COLUMN_RULES,
-    &roles::STATUS_COLUMN_RULES,
-    &roles::PROVIDER_COLUMN_RULES,
-    &roles::PROVIDER_REF_COLUMN_RULES,
-    &roles::CREATED_AT_COLUMN_RULES,
-    &roles::IDEMPOTENCY_KEY_COLUMN_RULES,
-];
 
 /// A reference of the payments that may lead to their orders.
 pub struct OrderCandidate {
@@ -35,16 +21,28 @@ pub struct OrderCandidate {
     pub(super) link: CatalogueForeignKey,
 }
 
+impl DiscoveredDatabase {
+    /// Returns the columns of the orders that could be their total, the best first.
+    pub fn total_offers(&self) -> Vec<Offer> {
+        let fits = self.related.order.iter().flat_map(|order| &order.totals);
+        fits.take(MAX_CANDIDATES).map(TotalFit::offer).collect()
+    }
+}
+
 impl DatabaseInspector<'_> {
-    /// Returns the guessed column of a role, and then the free columns that suit it best.
-    pub async fn column_candidates(
-        &mut self,
-        table: &Table,
-        relation: &ProposedTableMapping,
-        role: &str,
-    ) -> Vec<Candidate> {
-        let rule = |sample: &Sample| Ok(columns(table, relation, role, sample.newest_rows(table)?));
-        self.reader.infer(rule).await
+    /// Returns the tables that could hold the idempotency records, the likeliest first.
+    pub async fn record_candidates(&mut self, found: &DiscoveredDatabase) -> Vec<Candidate> {
+        let (payments, taken) = (self.payments.as_ref(), found.tables_with_another_part());
+        let answers = Answers::of(&DiscoveredDatabase::default(), None);
+        let find = |sample: &_| records::candidates(sample, payments, &taken, &answers);
+        let all = self.reader.infer(find).await;
+        let tables = all
+            .iter()
+            .take(MAX_CANDIDATES)
+            .map(records::Records::as_open);
+        tables
+            .map(|table| Candidate::new(table.name, table.evidence))
+            .collect()
     }
 
     /// Returns the tables that hold charges, and then those that their names recommend.
@@ -66,41 +64,14 @@ impl DatabaseInspector<'_> {
     }
 }
 
-fn columns(
-    table: &Table,
-    relation: &ProposedTableMapping,
-    role: &str,
-    rows: &[Row],
-) -> Vec<Candidate> {
-    let rules = ASKED_ROLES.iter().find(|rules| rules.name == role);
-    let score = |column: &CatalogueColumn| score_candidate_column(rules?, table, column);
-    let mut free: Vec<&CatalogueColumn> = table.columns.iter().collect();
-    free.retain(|column| {
-        relation.field_mapped_to_column(&column.name).is_none() && score(column) > Some(0)
-    });
-    free.sort_by_key(|column| Reverse(score(column)));
-    let guessed = relation.column(role).and_then(|name| table.column(name));
-    let candidates = guessed
-        .into_iter()
-        .chain(free)
-        .take(MAX_CANDIDATES)
-        .map(|column| {
-            let set = row::texts(rows, &column.name).flatten().count();
-            let distinct = row::distinct_texts(rows, &column.name).len();
-            Candidate::new(
-                &column.name,
-                format!("set in {set} of {} rows, {distinct} different", rows.len()),
-            )
-        });
-    candidates.collect()
-}
-
 fn payment_tables(sample: &Sample, found: &DiscoveredDatabase) -> Sampled<Vec<Candidate>> {
     let mut candidates = found.holders.clone();
-    for name in named_table::likely_payment_table_names(&found.tables, MAX_CANDIDATES) {
-        if let Some(table) = sample.table(&name)
-            && candidates.iter().all(|known| known.answer != name)
-        {
+    for table in conventional::likely_payment_tables(&sample.tables)
+        .into_iter()
+        .take(MAX_CANDIDATES)
+    {
+        let name = table.written.clone();
+        if candidates.iter().all(|known| known.answer != name) {
             let ids = table
                 .stripe_ids
                 .first()
@@ -134,10 +105,22 @@ fn order_tables(
                 None | Some("order_id")
             )
         });
-        parents.extend(free.flat_map(|column| reference::references(table, column, None, other)));
+        parents.extend(free.flat_map(|column| reference::references(table, column, other)));
     } else {
-        let references = reference::in_catalogue(&found.tables, table, payments, rows).into_iter();
-        parents.extend(references.map(|reference| reference.parent));
+        parents = reference::in_catalogue(&found.tables, table);
+        for open in found
+            .proposal
+            .open_tables
+            .iter()
+            .filter_map(|open| sample.table(&open.name))
+        {
+            let undeclared = table
+                .columns
+                .iter()
+                .filter(|column| !table.refers_to(open) && !column.is_whole());
+            parents
+                .extend(undeclared.flat_map(|column| reference::references(table, column, open)));
+        }
         parents.retain(|parent| {
             found
                 .unmapped_tables()

@@ -3,7 +3,7 @@
 use mapping::{ColumnRoleSource, Relation};
 
 use crate::sample::catalogue::ColumnTypeKind;
-use crate::{Basis, DiscoveredDatabase, ProposedTableMapping};
+use crate::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping};
 
 /// The roles of the payments that list statuses.
 pub const STATUS_LISTS: [&str; 7] = [
@@ -14,6 +14,17 @@ pub const STATUS_LISTS: [&str; 7] = [
     "refunded",
     "failed",
     "not_named",
+];
+
+/// The guesses that only an answer of their own confirms, because a refund or a resume relies on them.
+const ASKED_ROLES: [&str; 7] = [
+    "order_id",
+    "order_paid",
+    "record",
+    "lease",
+    "points",
+    "unknown",
+    "provider_key",
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,6 +75,9 @@ impl DiscoveredDatabase {
         } else {
             self.declined.remove(&correction.name());
         }
+        if correction.change == Change::ProposeAgain {
+            self.proposal.reopened.insert(correction.name());
+        }
         if correction.role == "from" && correction.change == Change::ProposeAgain {
             let start = format!("{}.", correction.relation.as_str());
             self.declined.retain(|role| !role.starts_with(&start));
@@ -73,7 +87,7 @@ impl DiscoveredDatabase {
         };
         table.remove_field_mapping(correction.role);
         if let Change::Set(source) = &correction.change {
-            table.answer(correction.role, source.clone());
+            table.impose(correction.role, source.clone(), Basis::Answered);
         }
     }
 
@@ -100,12 +114,45 @@ impl DiscoveredDatabase {
         }
     }
 
+    /// Takes the conventional names of a draft that a person has accepted as their answers.
+    pub fn confirm_names(&mut self) {
+        let orders = self
+            .related
+            .order
+            .iter_mut()
+            .map(|order| &mut order.mapping);
+        let ProposedDatabaseMapping {
+            payments,
+            records,
+            outbox,
+            ..
+        } = &mut self.proposal;
+        if let Some(outbox) = outbox {
+            outbox.basis = Basis::Answered;
+        }
+        let tables = payments
+            .iter_mut()
+            .chain(records)
+            .chain(outbox)
+            .chain(orders);
+        for entry in tables.flat_map(|table| &mut table.entries) {
+            let is_mark =
+                entry.role == "succeeded" && matches!(entry.source, ColumnRoleSource::Where(_));
+            if entry.basis == Basis::Guess && !is_mark && !ASKED_ROLES.contains(&entry.role) {
+                entry.basis = Basis::Answered;
+            }
+        }
+    }
+
     fn proposed_table(&mut self, relation: Relation) -> Option<&mut ProposedTableMapping> {
         if relation == Relation::Payments {
             return self.proposal.payments.as_mut();
         }
         if relation == Relation::IdempotencyKeys {
             return self.proposal.records.as_mut();
+        }
+        if relation == Relation::Orders {
+            return self.related.order.as_mut().map(|order| &mut order.mapping);
         }
         None
     }

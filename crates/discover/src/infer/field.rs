@@ -1,15 +1,8 @@
-//! References between tables, and the values of a row that may stand in its parent, such as its currency.
+//! References between tables, and the values of a row that may stand in its parent, such as the buyer's address.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::infer::basis::Basis::{self, Guess, Proven};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::roles;
-use crate::infer::names::scoring::best_scoring_column;
-use crate::infer::names::{name_meanings, split_name_into_words};
-use crate::sample::catalogue::{
-    CatalogueColumn, CatalogueForeignKey, ColumnTypeKind, Table, quote_sql_literal,
-};
+use crate::sample::catalogue::{CatalogueColumn, CatalogueForeignKey, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Missing, Sample, Sampled};
 use mapping::ColumnRoleSource;
@@ -30,21 +23,9 @@ pub(crate) struct ForeignKeyJoin {
     pub(crate) target: String,
     /// The other columns of a composite key, such as the tenant, each with its target.
     pub(crate) scope: Vec<(String, String)>,
-    /// The pattern that finds the id in a text such as `sale,28`, and the id's type.
-    pub(crate) pattern: Option<(String, String)>,
 }
 
 impl ForeignKeyJoin {
-    /// Returns the id that the row with the alias `outer` refers to.
-    pub(crate) fn value_sql(&self, outer: &str) -> String {
-        match &self.pattern {
-            Some((pattern, kind)) => {
-                format!("substring({outer}.{} from {pattern})::{kind}", self.column)
-            }
-            None => format!("{outer}.{}", self.column),
-        }
-    }
-
     /// Returns the condition that the row `outer` refers to the row `inner`.
     pub(crate) fn condition_sql(&self, inner: &str, outer: &str) -> String {
         let scope = self
@@ -52,10 +33,10 @@ impl ForeignKeyJoin {
             .iter()
             .map(|(own, target)| format!("{inner}.{target} = {outer}.{own} AND "));
         format!(
-            "{}{inner}.{} = {}",
+            "{}{inner}.{} = {outer}.{}",
             scope.collect::<String>(),
             self.target,
-            self.value_sql(outer)
+            self.column
         )
     }
 
@@ -71,7 +52,7 @@ impl ForeignKeyJoin {
 }
 
 impl OwnOrParentTableColumn {
-    pub(crate) fn from_column_without_join(column: &CatalogueColumn) -> Self {
+    pub(crate) fn own(column: &CatalogueColumn) -> Self {
         Self {
             name: column.name.clone(),
             written: column.written.clone(),
@@ -101,7 +82,6 @@ pub(crate) struct ParentTable<'t> {
     pub(crate) table: &'t Table,
     pub(crate) target: &'t CatalogueColumn,
     pub(crate) scope: Vec<(&'t CatalogueColumn, &'t CatalogueColumn)>,
-    pub(crate) prefix: Option<String>,
 }
 
 impl ParentTable<'_> {
@@ -115,7 +95,6 @@ impl ParentTable<'_> {
                 .iter()
                 .map(|(own, target)| (own.written.clone(), target.written.clone()))
                 .collect(),
-            pattern: self.prefix.as_deref().map(|prefix| self.id_pattern(prefix)),
         }
     }
 
@@ -129,7 +108,6 @@ impl ParentTable<'_> {
             targets,
             table: self.table.name.clone(),
             written: self.table.written.clone(),
-            prefix: self.prefix.clone(),
         }
     }
 
@@ -143,11 +121,7 @@ impl ParentTable<'_> {
         let texts = self
             .column_pairs()
             .map(|(own, _)| row::text(child.get(&own.name)?));
-        let mut key: Vec<String> = texts.collect::<Option<_>>()?;
-        let id = key.pop()?;
-        let prefix = self.prefix.as_deref().unwrap_or_default();
-        key.push(id.strip_prefix(prefix)?.to_owned());
-        Some(key)
+        texts.collect()
     }
 
     pub(crate) fn key_of(&self, parent: &Row) -> Option<Vec<String>> {
@@ -182,38 +156,16 @@ impl ParentTable<'_> {
         table: &Table,
         parents: &[Row],
     ) -> Sampled<&'s [Row]> {
-        let mut keys: Vec<Vec<String>> =
-            parents.iter().filter_map(|row| self.key_of(row)).collect();
-        for id in keys.iter_mut().filter_map(|key| key.last_mut()) {
-            id.insert_str(0, self.prefix.as_deref().unwrap_or_default());
-        }
+        let keys: Vec<Vec<String>> = parents.iter().filter_map(|row| self.key_of(row)).collect();
         let columns = self.column_pairs().map(|(own, _)| own);
         sample.rows_with(table, &values_by_column(columns, keys.iter()))
-    }
-
-    /// A text that does not fit the pattern gives NULL, so the cast cannot fail.
-    fn id_pattern(&self, prefix: &str) -> (String, String) {
-        let (id, kind) = if self.target.kind() == ColumnTypeKind::Whole {
-            ("[0-9]+", "bigint")
-        } else if self.target.kind() == ColumnTypeKind::Uuid {
-            ("[0-9a-fA-F]+-[0-9a-fA-F-]+", "uuid")
-        } else {
-            (".+", "text")
-        };
-        let pattern = format!("^{}({id})$", prefix.replace('.', "[.]"));
-        (quote_sql_literal(&pattern), kind.to_owned())
     }
 
     pub(crate) fn joined_column(&self, column: &CatalogueColumn) -> OwnOrParentTableColumn {
         OwnOrParentTableColumn {
             hop: Some(self.foreign_key_join()),
-            ..OwnOrParentTableColumn::from_column_without_join(column)
+            ..OwnOrParentTableColumn::own(column)
         }
-    }
-
-    fn table_or_foreign_key_name_means(&self, sense: S) -> bool {
-        name_meanings(&self.table.name).last() == Some(&Some(sense))
-            || name_meanings(&self.column.name).contains(&Some(sense))
     }
 }
 
@@ -250,7 +202,7 @@ pub(crate) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Pa
             let scope = pairs.map(|(own, target)| table.column(own).zip(other.column(target)));
             Some(ParentTable {
                 scope: scope.collect::<Option<_>>()?,
-                prefix: link.prefix.clone(),
+
                 column: table.column(column)?,
                 table: other,
                 target: other.column(target)?,
@@ -271,85 +223,6 @@ pub(crate) fn parent_table_of_column<'t>(
         .find(|parent| parent.column.name == column)
 }
 
-fn is_text_or_enum(column: &CatalogueColumn) -> bool {
-    matches!(column.kind(), ColumnTypeKind::Text | ColumnTypeKind::Enum)
-}
-
-/// The first text column whose name has one of these words. Earlier words are preferred.
-pub(crate) fn find_text_column_by_name<'t>(
-    table: &'t Table,
-    wanted: &[&str],
-) -> Option<&'t CatalogueColumn> {
-    wanted.iter().find_map(|wanted| {
-        table
-            .columns
-            .iter()
-            .filter(|column| is_text_or_enum(column))
-            .filter(|column| {
-                split_name_into_words(&column.name)
-                    .iter()
-                    .any(|word| word == wanted)
-            })
-            .min_by_key(|column| column.name.len())
-    })
-}
-
-/// The currency code of a table's rows: in its own column, in a table of currencies, or on a parent such as an event or a shop.
-pub(crate) fn find_currency_field(
-    table: &Table,
-    tables: &[Table],
-) -> Option<(OwnOrParentTableColumn, Basis)> {
-    if let Some((column, basis)) = best_scoring_column(&roles::CURRENCY_COLUMN_RULES, table, &[]) {
-        return Some((resolve_currency_code_field(table, column, tables)?, basis));
-    }
-    let mut found = parent_tables(table, tables)
-        .into_iter()
-        .filter_map(|parent| {
-            let (column, basis) =
-                best_scoring_column(&roles::CURRENCY_COLUMN_RULES, parent.table, &[])?;
-            // A customer's preferred currency need not be the one that was charged.
-            let basis = if parent.table_or_foreign_key_name_means(S::Customer) {
-                Guess
-            } else {
-                basis
-            };
-            is_text_or_enum(column).then(|| (parent.joined_column(column), basis))
-        });
-    let (field, basis) = found.next()?;
-    let is_only_one = found.next().is_none();
-    Some((field, if is_only_one { basis } else { Guess }))
-}
-
-/// Returns the column with the currency code, which is either `column` itself or a column of the table that `column`
-/// refers to.
-pub(crate) fn resolve_currency_code_field(
-    table: &Table,
-    column: &CatalogueColumn,
-    tables: &[Table],
-) -> Option<OwnOrParentTableColumn> {
-    let in_parent = parent_table_of_column(table, &column.name, tables).and_then(|parent| {
-        let code = find_text_column_by_name(parent.table, &["iso", "code", "currency", "name"])?;
-        (code != parent.target).then(|| parent.joined_column(code))
-    });
-    in_parent.or_else(|| {
-        is_text_or_enum(column).then(|| OwnOrParentTableColumn::from_column_without_join(column))
-    })
-}
-
-/// The customer's e-mail address, on the row itself or on its customer.
-pub(crate) fn find_email_field(table: &Table, tables: &[Table]) -> Option<OwnOrParentTableColumn> {
-    let find = |table| find_text_column_by_name(table, &["email", "mail", "correo", "courriel"]);
-    let on_customer = || {
-        parent_tables(table, tables)
-            .into_iter()
-            .filter(|parent| parent.table_or_foreign_key_name_means(S::Customer))
-            .find_map(|parent| Some(parent.joined_column(find(parent.table)?)))
-    };
-    find(table)
-        .map(OwnOrParentTableColumn::from_column_without_join)
-        .or_else(on_customer)
-}
-
 /// Returns the text columns of a table and of its parents in which a glance at the rows finds a fitting value.
 pub(crate) fn fields_holding(
     sample: &Sample,
@@ -364,55 +237,13 @@ pub(crate) fn fields_holding(
     for (parent, rows) in owners.zip(glances) {
         for column in &parent.map_or(table, |parent| parent.table).columns {
             let mut texts = row::texts(rows, &column.name).flatten();
-            if is_text_or_enum(column) && texts.any(|text| fits(&text)) {
+            if column.is_word() && texts.any(|text| fits(&text)) {
                 fields.push(match parent {
                     Some(parent) => parent.joined_column(column),
-                    None => OwnOrParentTableColumn::from_column_without_join(column),
+                    None => OwnOrParentTableColumn::own(column),
                 });
             }
         }
     }
     Ok(fields)
-}
-
-/// Whether a column is the start of a lease. Taken for the creation time, it would never be released by a resume.
-pub(crate) fn is_lock(table: &Table, column: &CatalogueColumn) -> bool {
-    best_scoring_column(&roles::LOCKED_AT_COLUMN_RULES, table, &[])
-        .is_some_and(|(lock, _)| lock == column)
-}
-
-/// Guesses which column holds a row's creation time when no column name makes that clear. It considers timestamp and
-/// date columns, and integer columns that hold a Unix time.
-pub(crate) fn fallback_creation_time(table: &Table) -> Option<(ColumnRoleSource, Basis)> {
-    let is_expiry =
-        |column: &CatalogueColumn| name_meanings(&column.name).contains(&Some(S::Until));
-    let time = table
-        .columns
-        .iter()
-        .filter(|column| {
-            matches!(
-                column.kind(),
-                ColumnTypeKind::Instant | ColumnTypeKind::LocalTime | ColumnTypeKind::Date
-            )
-        })
-        .filter(|column| !is_expiry(column) && !is_lock(table, column))
-        .min_by_key(|column| !column.required);
-    let seconds = table.columns.iter().find(|column| {
-        let name = name_meanings(&column.name);
-        column.kind() == ColumnTypeKind::Whole
-            && matches!(
-                name.as_slice(),
-                [Some(S::Created)] | [Some(S::Created), Some(S::At)]
-            )
-    });
-    match (seconds, time) {
-        // Some applications count milliseconds. No time in seconds is that large.
-        (Some(CatalogueColumn { written, .. }), _) => Some((
-            ColumnRoleSource::Sql(format!(
-                "to_timestamp(CASE WHEN {written} > 1e11 THEN {written} / 1000 ELSE {written} END)"
-            )),
-            Proven,
-        )),
-        (None, time) => Some((ColumnRoleSource::One(time?.name.clone()), Guess)),
-    }
 }

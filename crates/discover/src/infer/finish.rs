@@ -22,13 +22,10 @@ use rehearsal::history::{PaymentHistorySample, SampledPaymentOperation};
 use rehearsal::paid_statuses::{PaidStatuses, status_text};
 use rehearsal::value::decode_if_json_document;
 use serde_json::{Value, json};
-use vocabulary::names_fulfilment;
+use vocabulary::{MappedPaymentState, Topic, mentions, names_fulfilment, state_implied_by_name};
 
 use crate::DiscoveredDatabase;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::name_meanings;
 use crate::infer::proposal::ProposedTableMapping;
-use crate::infer::states::{MappedPaymentState, state_implied_by_name};
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use crate::sample::row::{self, Row};
 use mapping::ColumnRoleSource;
@@ -425,15 +422,15 @@ impl<'a> CompletedExampleRows<'a> {
             Adopt => MappedPaymentState::Succeeded,
             Fail => MappedPaymentState::Failed,
         };
-        let (name, written) = (name_meanings(&column.name), &column.written);
+        let (name, written) = (&column.name, &column.written);
         let is_time = matches!(
             column.kind(),
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
         );
         let name_says_so = state_implied_by_name(&column.name) == Some(state)
-            || is_time && name.contains(&Some(S::Processed))
-            || name.contains(&Some(S::Response))
-            || step == Fail && name.contains(&Some(S::Reason));
+            || is_time && mentions(name, &[Topic::Finished])
+            || mentions(name, &[Topic::Response])
+            || step == Fail && mentions(name, &[Topic::Reason]);
         match self.templater.changes.for_column(part, &column.name) {
             ColumnChangeOnCompletion::Set { before }
                 if before.is_i64() && is_version_counter_name(&column.name) =>

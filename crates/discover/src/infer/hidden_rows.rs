@@ -1,7 +1,7 @@
 //! Finds the tables whose rows this login may not see. Hidden rows prove nothing, so nothing is mapped from them.
 
 use super::DiscoveredDatabase;
-use super::orders::reference;
+use super::{conventional, field};
 
 #[derive(Debug, Clone, Default)]
 pub struct HiddenRows {
@@ -27,13 +27,15 @@ impl HiddenRows {
             .map(|relation| relation.from.as_str())
             .collect();
         // A table that looked empty may have been ruled out for that reason alone.
-        used.extend(found.passed_over.iter().map(String::as_str));
+        let by_names = conventional::payments_table(&found.tables);
+        used.extend(by_names.map(|table| table.written.as_str()));
+        used.extend(mapping.open_tables.iter().map(|table| table.name.as_str()));
         if let Some(order) = &found.related.order {
             used.push(&order.table.written);
-        } else if let Some((table, payments)) = found.mapped_payments_table() {
-            let candidates = reference::candidates(&found.tables, table, payments, &[]);
-            let named = candidates.iter().filter(|candidate| candidate.is_named);
-            used.extend(named.map(|candidate| candidate.parent.table.written.as_str()));
+        } else if let Some((table, _)) = found.mapped_payments_table() {
+            let parents = field::parent_tables(table, &found.tables).into_iter();
+            let orders = parents.filter(|parent| vocabulary::ORDERS.has_table(&parent.table.name));
+            used.extend(orders.map(|parent| parent.table.written.as_str()));
         }
         let (needed, others) = hidden
             .into_iter()

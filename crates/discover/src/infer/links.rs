@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use vocabulary::{Topic, mentions};
 
 use payments::links::{
     ChargeFieldLinks, ChargeLinkColumn, ChargeMetadataFields, FurtherLinks, LinkedIdKind,
@@ -10,16 +11,12 @@ use payments::links::{
 use strum::VariantArray as _;
 
 use super::DiscoveredDatabase;
-use super::basis::Claim;
-use super::names::identity;
-use super::names::lexicon::WordMeaning as S;
-use super::names::means_any;
+use super::basis::{Basis, Claim};
 use super::orders::{self, DiscoveredOrderTable};
 use super::payments::Payments;
-use crate::sample::catalogue::CatalogueColumn;
+use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
-use mapping::ColumnRoleSource;
 
 /// A value for each sampled payment.
 type Values = Vec<Option<String>>;
@@ -28,7 +25,7 @@ pub(crate) struct Links {
     pub fields: ChargeFieldLinks,
     pub further: FurtherLinks,
     pub claims: Vec<Claim>,
-    /// The orders, with the code or the key by which the charges name them.
+    /// The orders, with the code by which the charges name them.
     pub order: Option<DiscoveredOrderTable>,
 }
 
@@ -42,7 +39,7 @@ enum Linked<'t> {
     Mapped(ChargeLinkColumn),
     /// A column of the payment that would become its `reference`.
     OfPayment(&'t CatalogueColumn),
-    /// A column of the order that would become its code or its key.
+    /// A column of the order that would become its code.
     OfOrder(&'t CatalogueColumn),
 }
 
@@ -88,7 +85,7 @@ pub(crate) fn find(
         }
         // Only the link is searched, so it is the field that the most charges have.
         matches.sort_by_key(|(_, field)| Reverse(field.carried));
-        links.add_matches(&matches, found);
+        links.add_matches(&matches);
     }
     for (_, field) in links.fields.iter() {
         links.further.remove(field);
@@ -104,11 +101,11 @@ pub(crate) fn find(
 
 impl Links {
     /// Makes the first of the fields that hold one kind of id its link, and the others further links.
-    fn add_matches(&mut self, matches: &[(&Candidate<'_>, Field)], found: &DiscoveredDatabase) {
+    fn add_matches(&mut self, matches: &[(&Candidate<'_>, Field)]) {
         let Some(((best, field), others)) = matches.split_first() else {
             return;
         };
-        let Some(linked) = self.map_column(&best.column, found) else {
+        let Some(linked) = self.map_column(&best.column) else {
             return;
         };
         self.fields.set(linked, field.name.clone());
@@ -126,30 +123,24 @@ impl Links {
         }
     }
 
-    /// Gives a linked column its role in the mapping, if it has none yet.
-    fn map_column(
-        &mut self,
-        column: &Linked<'_>,
-        found: &DiscoveredDatabase,
-    ) -> Option<ChargeLinkColumn> {
-        let linked = match (column, &mut self.order) {
-            (Linked::Mapped(column), _) => *column,
-            (Linked::OfPayment(column), _) => {
-                let source = ColumnRoleSource::One(column.name.clone());
-                self.claims.push(Claim::proven("reference", source));
-                ChargeLinkColumn::Reference
+    /// Gives a linked column its role in the mapping. A code that only a name suggested gives way.
+    fn map_column(&mut self, column: &Linked<'_>) -> Option<ChargeLinkColumn> {
+        match column {
+            Linked::Mapped(column) => Some(*column),
+            Linked::OfPayment(column) => {
+                self.claims
+                    .push(Claim::proven("reference", column.source()));
+                Some(ChargeLinkColumn::Reference)
             }
-            (Linked::OfOrder(column), Some(order)) if order.code.is_none() => {
-                order.code = Some((*column).clone());
-                ChargeLinkColumn::OrderCode
+            Linked::OfOrder(column) => {
+                let orders = &mut self.order.as_mut()?.mapping;
+                if orders.basis_of("code") == Some(Basis::Answered) {
+                    return None;
+                }
+                orders.accept(Claim::proven("code", column.source()));
+                Some(ChargeLinkColumn::OrderCode)
             }
-            (Linked::OfOrder(column), Some(order)) if found.proposal.may_join_payments() => {
-                order.key = (*column).clone();
-                ChargeLinkColumn::Order
-            }
-            (Linked::OfOrder(_), _) => return None,
-        };
-        Some(linked)
+        }
     }
 }
 
@@ -178,31 +169,25 @@ fn order_candidates<'t>(
             .collect()
     };
     // A code is rarely equal by chance, while a row number may also be that of another shop on the account.
-    let code = order.code.iter().filter(|code| **code != order.key);
-    let mut candidates: Vec<Candidate<'t>> = code
-        .map(|code| mapped(ChargeLinkColumn::OrderCode, of(code)))
-        .collect();
+    let code = order
+        .code()
+        .map(|code| mapped(ChargeLinkColumn::OrderCode, of(code)));
+    let mut candidates: Vec<Candidate<'t>> = Vec::from_iter(code);
     // A number that several tenants use would tie a charge to another tenant's order.
     let ids = match order.derived_ids() {
-        Some((sql, _)) if order.is_numbered_per_scope() => {
-            sample.evaluate(&payments.table, &payments.rows, &sql)?
-        }
-        Some(_) | None => of(&order.key),
+        Some((sql, _)) => sample.evaluate(&payments.table, &payments.rows, &sql)?,
+        None => of(&order.key),
     };
     for column in &order.table.columns {
-        let is_free =
-            order.hop.is_some() && *column != order.key && Some(column) != order.code.as_ref();
-        if is_free
-            && identity::may_be_row_identifier(&order.table, column)
-            && identifies(&of(column), &ids)
-        {
+        let is_free = order.hop.is_some() && *column != order.key && Some(column) != order.code();
+        if is_free && may_identify_row(&order.table, column) && identifies(&of(column), &ids) {
             candidates.push(Candidate {
                 column: Linked::OfOrder(column),
                 values: of(column),
             });
         }
     }
-    let after_code = usize::from(order.code.as_ref().is_some_and(|code| *code != order.key));
+    let after_code = usize::from(order.code().is_some());
     candidates.insert(after_code, mapped(ChargeLinkColumn::Order, ids));
     Ok(candidates)
 }
@@ -228,7 +213,7 @@ fn payment_candidates<'t>(sample: &Sample, payments: &'t Payments) -> Sampled<Ve
         let role = payments.mapping.field_mapped_to_column(&column.name);
         let values: Values = row::texts(&payments.rows, &column.name).collect();
         if matches!(role, None | Some("provider_ref" | "reference"))
-            && identity::may_be_row_identifier(&payments.table, column)
+            && may_identify_row(&payments.table, column)
             && identifies(&values, &charges)
         {
             candidates.push(Candidate {
@@ -266,7 +251,24 @@ fn names_order_too(
 }
 
 fn names_payment(field: &str) -> bool {
-    means_any(field, &[S::Payment, S::Movement, S::Attempt]) && !means_any(field, &[S::Order])
+    mentions(field, &[Topic::Payment]) && !mentions(field, &[Topic::Order])
+}
+
+/// Returns `order_id` for `metadata.order_id`.
+pub(crate) fn last_key(field: &str) -> &str {
+    field.rsplit('.').next().unwrap_or(field)
+}
+
+/// Whether nothing speaks against a column's identifying its own row. In a young shop, a customer or an amount differs
+/// in every row too.
+pub(crate) fn may_identify_row(table: &Table, column: &CatalogueColumn) -> bool {
+    column.may_be_id()
+        && !mentions(
+            &column.name,
+            &[Topic::Owner, Topic::Personal, Topic::Card, Topic::Amount],
+        )
+        && !table.is_foreign_key_column(column)
+        && !table.holds_provider_ids(column)
 }
 
 /// Whether the name of a field allows that it holds these values as an id of this kind.
@@ -277,8 +279,8 @@ pub(crate) fn may_name(
     values: &[Option<String>],
 ) -> bool {
     // `client_reference_id` is a field of its own, but `user_id` may equal a row number in a young shop.
-    let names_something_else = means_any(field, &[S::Customer, S::Account, S::Tenant, S::Plan])
-        && !means_any(field, &[S::Reference, S::Order, S::Basket, S::Payment]);
+    let names_something_else = mentions(field, &[Topic::Owner])
+        && !mentions(field, &[Topic::Provider, Topic::Order, Topic::Payment]);
     if names_something_else {
         return false;
     }

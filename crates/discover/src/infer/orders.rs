@@ -1,4 +1,4 @@
-//! Follows a payment to its order: the code that customers quote, the currency, the e-mail address and whether it is paid.
+//! Follows a payment to its order: the code that customers quote, the currency, the total and whether it is paid.
 
 pub(crate) mod reference;
 pub(crate) mod states;
@@ -6,19 +6,19 @@ pub(crate) mod total;
 
 use std::collections::BTreeMap;
 
-use mapping::ColumnRoleSource;
+use mapping::{ColumnRoleSource, Relation};
+use vocabulary as names;
 
-use super::basis::Basis::{self, Guess, Proven};
+use super::basis::Basis::{Answered, Guess, Proven};
+use super::conventional;
 use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn, ParentTable};
-use super::names::identity;
-use super::names::scoring::{ColumnProperty, column_properties};
 use super::payments::Payments;
 use super::proposal::ProposedTableMapping;
+use crate::ask::Answers;
 use crate::sample::catalogue::{CatalogueColumn, Table};
-use crate::sample::place::Place;
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
-use total::OrderTotal;
+use total::TotalFit;
 
 /// From this many orders with several payments on, a guessed order may be something else, such as a product.
 const MIN_ORDERS_WITH_SEVERAL_PAYMENTS: usize = 3;
@@ -27,27 +27,14 @@ const MIN_ORDERS_WITH_SEVERAL_PAYMENTS: usize = 3;
 #[derive(Debug, Clone, PartialEq)]
 pub struct DiscoveredOrderTable {
     pub table: Table,
+    pub mapping: ProposedTableMapping,
     /// The foreign key from a payment to its order, or `None` where one row is both.
     pub(crate) hop: Option<ForeignKeyJoin>,
-    /// The column of the orders table that the payments' foreign key references.
-    pub(crate) target: CatalogueColumn,
-    /// The column of the orders table that is mapped as `order_id`. It is the column that payments refer to, unless the
-    /// provider identifies the order by another column.
+    /// The column whose values the payments have as their `order_id`.
     pub(crate) key: CatalogueColumn,
     /// Whether two tenants have orders with the same id, and the mapping has to join both to identify an order.
     is_numbered_per_scope: bool,
-    /// The column with the order code that customers quote.
-    pub code: Option<CatalogueColumn>,
-    /// The SQL expression for the order number that customers quote, if that number is stored inside a JSON column.
-    code_in_document: Option<String>,
-    pub(crate) currency: Option<(OwnOrParentTableColumn, Basis)>,
-    pub(crate) email: Option<OwnOrParentTableColumn>,
-    pub(crate) customer_id: Option<String>,
-    pub(crate) status: Option<CatalogueColumn>,
-    pub(crate) paid: Option<ColumnRoleSource>,
-    pub(crate) paid_basis: Basis,
-    /// The order's total, if the paid orders prove it.
-    pub(crate) total: Option<OrderTotal>,
+    pub(crate) totals: Vec<TotalFit>,
 }
 
 /// How many of the sampled orders have a paid payment, and how many have several.
@@ -103,7 +90,6 @@ pub(crate) fn count_paid(sample: &Sample, payments: &Payments) -> Sampled<PaidOr
 /// A sampled order with what its payments say.
 pub(crate) struct SampledOrder<'r> {
     pub row: &'r Row,
-    pub payments: usize,
     /// The sum of its paid payments, if it has any.
     pub paid: Option<f64>,
 }
@@ -117,23 +103,16 @@ pub(crate) fn parent<'t>(sample: &'t Sample, payments: &'t Payments) -> Option<P
 pub(crate) fn describe(
     sample: &Sample,
     payments: &Payments,
+    answers: &Answers,
 ) -> Sampled<Option<DiscoveredOrderTable>> {
-    let (table, mapping) = (&payments.table, &payments.mapping);
-    let own_code = identity::find_order_code_column(table).map(|code| code.name.as_str());
-    if identity::is_order_table(table)
-        && mapping
-            .column("order_id")
-            .is_none_or(|name| Some(name) == own_code)
-    {
-        return describe_own_rows(sample, payments);
-    }
     let Some(parent) = parent(sample, payments) else {
-        return Ok(None);
+        return describe_own_rows(sample, payments);
     };
-    let mut order =
-        DiscoveredOrderTable::new(parent.table, parent.target, Some(parent.foreign_key_join()));
-    order.currency = field::find_currency_field(parent.table, &sample.tables);
-    let mut rows = sample.newest_rows(parent.table)?.to_vec();
+    if answers.declines("orders.from") {
+        return Ok(None);
+    }
+    let table = parent.table;
+    let mut rows = sample.newest_rows(table)?.to_vec();
     let older = parent
         .parents_of(sample, &payments.rows)?
         .into_iter()
@@ -141,64 +120,71 @@ pub(crate) fn describe(
     row::extend(
         &mut rows,
         &older.cloned().collect::<Vec<_>>(),
-        parent.table.row_key(),
+        table.row_key(),
     );
-
+    let mut order =
+        DiscoveredOrderTable::new(table, &rows, parent.target, Some(parent.foreign_key_join()));
     // A tenant that both primary keys have is part of every query already.
     let [own_tenant, order_tenant] =
-        [table, parent.table].map(|table| table.tenant_column().map(|column| &column.name));
+        [&payments.table, table].map(|table| table.tenant_column().map(|column| &column.name));
     let is_tenant_carried = own_tenant.is_some() && own_tenant == order_tenant;
     order.is_numbered_per_scope = !parent.scope.is_empty()
         && !is_tenant_carried
-        && has_repeated_values(sample, parent.table, parent.target, &rows)?;
-    if order.code.is_none() {
-        let places = Place::all(parent.table, &rows);
-        let is_number = |key: &str| reference::is_order_number_name(key) || key == "number";
-        order.code_in_document =
-            reference::order_number_in_documents(&places, rows.len(), is_number);
+        && has_repeated_values(sample, table, parent.target, &rows)?;
+    let mapping = &mut order.mapping;
+    let currency = table.column_named(names::CURRENCY, CatalogueColumn::is_word);
+    if let Some(column) =
+        currency.filter(|column| conventional::holds_currencies(&rows, &column.name))
+    {
+        mapping.set_field_mapping("currency", column.source(), Guess);
     }
     let sampled = with_payments(sample, payments, &parent, &rows)?;
-    let states = states::find(parent.table, &sampled);
-    (order.status, order.paid) = (states.status, states.paid);
-    let is_paid = match order.paid_condition() {
-        Some(condition) => sample.test(parent.table, &rows, &condition)?,
+    for claim in states::find(table, &sampled) {
+        mapping.accept(claim);
+    }
+    answers.apply(Relation::Orders, mapping);
+    let is_paid = match mapping.sql_condition_for_states(table, &["paid"]) {
+        Some(condition) => sample.test(table, &rows, &condition)?,
         None => vec![true; rows.len()],
     };
     let paid = sampled.iter().zip(is_paid).filter(|(_, is_paid)| *is_paid);
-    order.total = total::find_proven(&order, paid.map(|(order, _)| order));
+    let paid: Vec<&SampledOrder<'_>> = paid.map(|(order, _)| order).collect();
+    order.totals = total::compare(
+        table,
+        &paid,
+        payments.mapping.column("amount_unit").unwrap_or("minor"),
+    );
+    let answered = mapping
+        .has("total")
+        .then(|| mapping.column("total").unwrap_or_default());
+    for claim in total::claims(&order.totals, answered) {
+        mapping.accept(claim);
+    }
     Ok(Some(order))
 }
 
-/// Orders that are their own payment rows are identified by their code, unless that is unique only within a shop and
-/// would merge orders.
+/// Orders that are their own payment rows are identified by their code, unless that would merge two of them.
 fn describe_own_rows(
     sample: &Sample,
     payments: &Payments,
 ) -> Sampled<Option<DiscoveredOrderTable>> {
-    let table = &payments.table;
-    let Some(id) = payments
+    let (table, rows) = (&payments.table, &payments.rows);
+    let id = payments
         .mapping
         .column("id")
-        .and_then(|name| table.column(name))
-    else {
+        .and_then(|name| table.column(name));
+    let Some(id) = id.filter(|_| names::ORDERS.has_table(&table.name)) else {
         return Ok(None);
     };
-    let mut order = DiscoveredOrderTable::new(table, id, None);
-    let Some(code) = &order.code else {
+    let mut order = DiscoveredOrderTable::new(table, rows, id, None);
+    let Some(code) = order.code() else {
         return Ok(Some(order));
     };
-    let facts = column_properties(table, code);
-    let has = |any: [ColumnProperty; 2]| any.iter().any(|fact| facts.contains(fact));
-    let is_declared = has([ColumnProperty::Primary, ColumnProperty::Unique]);
-    let is_scoped = !is_declared && has([ColumnProperty::InPrimary, ColumnProperty::InUnique]);
-    let is_always_set = !payments.rows.is_empty()
-        && row::texts(&payments.rows, &code.name).all(|code| code.is_some());
-    if (is_declared && code.required)
-        || (!is_scoped
-            && is_always_set
-            && !has_repeated_values(sample, table, code, &payments.rows)?)
-    {
+    let is_scoped = !table.is_unique(code) && table.unique_indexes_with(code).next().is_some();
+    let is_always_set = code.required || row::texts(rows, &code.name).all(|code| code.is_some());
+    if !is_scoped && is_always_set && !has_repeated_values(sample, table, code, rows)? {
         order.key = code.clone();
+        order.mapping.remove_field_mapping("code");
     }
     Ok(Some(order))
 }
@@ -225,51 +211,55 @@ fn with_payments<'r>(
     let is_paid = mapping.test_states(sample, table, rows, &["succeeded"])?;
     let amount = mapping.mapped_field_sql(table, "amount");
     let amounts = sample.evaluate(table, rows, amount.as_deref().unwrap_or("NULL"))?;
-    let mut sampled: Vec<SampledOrder<'r>> = orders
-        .iter()
-        .map(|row| SampledOrder {
-            row,
-            payments: 0,
-            paid: None,
-        })
-        .collect();
-    let positions: BTreeMap<_, usize> = orders
-        .iter()
-        .map(|row| parent.key_of(row))
-        .zip(0..)
-        .collect();
+    let mut sums: BTreeMap<_, f64> = BTreeMap::new();
     for ((row, is_paid), amount) in rows.iter().zip(is_paid).zip(amounts) {
-        let position = positions.get(&parent.key_in(row));
-        let Some(order) = position.and_then(|position| sampled.get_mut(*position)) else {
-            continue;
-        };
-        order.payments += 1;
         if is_paid {
             let amount: Option<f64> = amount.and_then(|amount| amount.parse().ok());
-            *order.paid.get_or_insert_default() += amount.unwrap_or_default();
+            *sums.entry(parent.key_in(row)).or_default() += amount.unwrap_or_default();
         }
     }
-    Ok(sampled)
+    let sampled = orders.iter().map(|row| SampledOrder {
+        row,
+        paid: sums.get(&parent.key_of(row)).copied(),
+    });
+    Ok(sampled.collect())
 }
 
 impl DiscoveredOrderTable {
-    fn new(table: &Table, target: &CatalogueColumn, hop: Option<ForeignKeyJoin>) -> Self {
+    /// A column that many orders have the same value in is no code, whatever its name.
+    fn new(
+        table: &Table,
+        rows: &[Row],
+        key: &CatalogueColumn,
+        hop: Option<ForeignKeyJoin>,
+    ) -> Self {
+        let mut mapping = ProposedTableMapping::new(table, Proven);
+        let mut codes = table
+            .columns_named(names::ORDER_CODE, CatalogueColumn::may_be_id)
+            .into_iter();
+        let code = codes.find(|code| {
+            *code != key
+                && !table.holds_provider_ids(code)
+                && row::distinct_texts(rows, &code.name).len() * 10
+                    >= row::texts(rows, &code.name).flatten().count() * 9
+        });
+        if let Some(code) = code {
+            let basis = if table.is_unique(code) { Proven } else { Guess };
+            mapping.set_field_mapping("code", code.source(), basis);
+        }
         Self {
             table: table.clone(),
+            mapping,
             hop,
-            target: target.clone(),
-            key: target.clone(),
-            code: identity::find_order_code_column(table).cloned(),
-            code_in_document: None,
+            key: key.clone(),
             is_numbered_per_scope: false,
-            currency: None,
-            email: None,
-            customer_id: None,
-            status: None,
-            paid: None,
-            paid_basis: Proven,
-            total: None,
+            totals: Vec::new(),
         }
+    }
+
+    /// The column with the code that customers quote.
+    pub(crate) fn code(&self) -> Option<&CatalogueColumn> {
+        self.table.column(self.mapping.column("code")?)
     }
 
     /// Returns the SQL expression that reads a field of a payment's order. The payment's table must have the alias `t`.
@@ -280,14 +270,10 @@ impl DiscoveredOrderTable {
         }
     }
 
-    /// Returns the SQL of the order's id for a payment `t` and for an order `t`, if no single column of the payment
-    /// holds it.
+    /// Returns the SQL of the order's id for a payment `t` and for an order `t`, if it takes the tenant too.
     pub(crate) fn derived_ids(&self) -> Option<(String, String)> {
-        let hop = self
-            .hop
-            .as_ref()
-            .filter(|hop| self.is_numbered_per_scope || hop.pattern.is_some())?;
-        let scope = hop.scope.iter().filter(|_| self.is_numbered_per_scope);
+        let hop = self.hop.as_ref().filter(|_| self.is_numbered_per_scope)?;
+        let scope = hop.scope.iter();
         let (own, theirs): (String, String) = scope
             .map(|(own, target)| {
                 (
@@ -297,65 +283,36 @@ impl DiscoveredOrderTable {
             })
             .unzip();
         Some((
-            own + &hop.value_sql("t"),
+            format!("{own}t.{}", hop.column),
             format!("{theirs}t.{}", hop.target),
         ))
     }
 
     /// Counts a status as paid, because paying sets it. It is then added to a list that the file already has.
     pub fn add_paid_status(&mut self, column: &str, status: String) {
-        if self.status.as_ref().is_some_and(|own| own.name == column)
-            && let ColumnRoleSource::Many(paid) =
-                self.paid.get_or_insert(ColumnRoleSource::Many(Vec::new()))
-            && !paid.contains(&status)
+        let mut paid = self.mapping.mapped_values("paid").to_vec();
+        let is_condition = self.mapping.has("paid") && paid.is_empty();
+        if self.mapping.column("status") == Some(column) && !is_condition && !paid.contains(&status)
         {
             paid.push(status);
-            self.paid_basis = Basis::Answered;
+            self.mapping.set_status_values("paid", paid, Answered);
         }
-    }
-
-    /// The SQL condition that an order is paid.
-    pub(crate) fn paid_condition(&self) -> Option<String> {
-        match (self.paid.as_ref()?, &self.status) {
-            (ColumnRoleSource::Where(condition), _) => Some(condition.clone()),
-            (ColumnRoleSource::Many(words), Some(status)) => Some(status.in_list_sql(words)),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn is_numbered_per_scope(&self) -> bool {
-        self.is_numbered_per_scope
     }
 
     /// Returns the `orders` section of the table mapping, or `None` if it would add nothing.
     pub(crate) fn orders_table_mapping(&self) -> Option<ProposedTableMapping> {
-        let one = |column: &CatalogueColumn| ColumnRoleSource::One(column.name.clone());
-        let mut relation = ProposedTableMapping::new(&self.table, Proven);
-        if let Some(code) = self.code.as_ref().filter(|code| **code != self.key) {
-            relation.set_field_mapping("code", one(code), Proven);
-        } else if let Some(sql) = &self.code_in_document {
-            relation.set_field_mapping("code", ColumnRoleSource::Sql(sql.clone()), Proven);
+        let mut mapping = self.mapping.clone();
+        if mapping.mapped_values("paid").is_empty() && mapping.basis_of("status") != Some(Answered)
+        {
+            mapping.remove_field_mapping("status");
         }
-        if let Some((currency, basis)) = &self.currency {
-            relation.set_field_mapping("currency", currency.to_mapped_source(), *basis);
+        if mapping.entries.is_empty() {
+            return None;
         }
-        if let Some(column) = &self.customer_id {
-            let source = ColumnRoleSource::One(column.clone());
-            relation.set_field_mapping("customer_id", source, Proven);
-        }
-        if let Some(email) = &self.email {
-            relation.set_field_mapping("email", email.to_mapped_source(), Proven);
-        }
-        if let Some(paid) = &self.paid {
-            if let (ColumnRoleSource::Many(_), Some(status)) = (paid, &self.status) {
-                relation.set_field_mapping("status", one(status), Proven);
-            }
-            relation.set_field_mapping("paid", paid.clone(), self.paid_basis);
-        }
-        let adds_something = !relation.entries.is_empty() || self.total.is_some();
-        let scoped = self.derived_ids().filter(|_| self.is_numbered_per_scope);
-        let id = scoped.map_or_else(|| one(&self.key), |(_, id)| ColumnRoleSource::Sql(id));
-        relation.set_field_mapping("id", id, Proven);
-        adds_something.then_some(relation)
+        let id = self
+            .derived_ids()
+            .map_or_else(|| self.key.source(), |(_, id)| ColumnRoleSource::Sql(id));
+        mapping.set_field_mapping("id", id, Proven);
+        Some(mapping)
     }
 }

@@ -1,20 +1,18 @@
 //! The table of payments: which it is, and what its columns and statuses mean.
 
 pub(crate) mod columns;
-pub(crate) mod failure_reason;
+
 pub(crate) mod history;
 pub(crate) mod holders;
 pub(crate) mod ids;
-pub(crate) mod known_providers;
+
 pub(crate) mod marks;
-pub(crate) mod methods;
-pub(crate) mod named_columns;
-pub(crate) mod named_table;
-pub(crate) mod notifications;
+
 pub(crate) mod offers;
 pub(crate) mod other_rows;
 pub(crate) mod pairs;
-pub(crate) mod refunds;
+pub(crate) mod provider;
+
 pub(crate) mod status;
 pub(crate) mod table;
 
@@ -25,12 +23,12 @@ use payments::environment::LiveOrTestMode;
 
 use super::ChargeComparison;
 use super::basis::Claim;
-use super::names::{roles, scoring};
+use super::conventional;
 use super::proposal::ProposedTableMapping;
 use crate::ask::Answers;
-use crate::sample::catalogue::Table;
+use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::place::Place;
-use crate::sample::queries::CountedBy;
+
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
 use marks::PaidMark;
@@ -50,6 +48,8 @@ pub(crate) struct Payments {
     pub rows: Vec<Row>,
     pub places: Vec<Place>,
     pub has_stripe_ids: bool,
+    /// Whether two columns could be the status, so that a person has to choose.
+    pub has_rival_statuses: bool,
     pub pairs: Pairs,
     pub marks: Vec<PaidMark>,
     /// The mapping of the table's negative rows, if they are its refunds.
@@ -58,26 +58,26 @@ pub(crate) struct Payments {
 }
 
 impl Payments {
-    /// Samples the table, and maps it by its names.
+    /// Samples the table, and drafts its conventional columns.
     pub fn read(sample: &Sample, choice: &Choice, answers: &Answers) -> Sampled<Self> {
         let mut table = choice.table.clone();
         let mut rows = sample.newest_rows(&table)?.to_vec();
         row::extend(&mut rows, &choice.charged_rows, table.row_key());
         table.stripe_ids = ids::stripe_id_columns(&table, &rows);
-        answers.add_order_reference(&mut table);
-
-        // The rivals of the status are counted too. Otherwise the first guess would win for having values.
-        let mut mapping = named_columns::map_payments_table(&table, choice.basis);
+        answers.add_order_reference(&mut table, sample);
+        let mut mapping = conventional::payments(&table, &rows, choice.basis);
         answers.apply(Relation::Payments, &mut mapping);
-        let mut statuses = scoring::candidate_columns(&roles::STATUS_COLUMN_RULES, &table);
-        statuses.retain(|column| mapping.field_mapped_to_column(column).is_none());
-        statuses.extend(mapping.column("status").map(str::to_owned));
-        let table = sample.count_values(&table, &statuses, &counted_by(&table, &mapping))?;
-
-        let mut mapping = named_columns::map_payments_table(&table, choice.basis);
-        answers.apply(Relation::Payments, &mut mapping);
-        named_columns::map_payment_states(&mut mapping, &table);
-        answers.apply(Relation::Payments, &mut mapping);
+        let statuses = table
+            .columns_named(vocabulary::STATUS, CatalogueColumn::may_be_status)
+            .into_iter();
+        let statuses = statuses
+            .map(|column| column.name.as_str())
+            .chain(mapping.column("status"));
+        let table = sample.count_values(
+            &table,
+            &statuses.map(str::to_owned).collect::<Vec<_>>(),
+            None,
+        )?;
         if sample.charges.provider.is_some() {
             add_rows_of_rare_statuses(sample, &table, &mapping, &mut rows)?;
         }
@@ -87,6 +87,7 @@ impl Payments {
             mapping,
             rows,
             has_stripe_ids: false,
+            has_rival_statuses: false,
             pairs: Pairs::default(),
             marks: Vec::new(),
             refunds: None,
@@ -146,17 +147,6 @@ impl Payments {
     }
 }
 
-pub(crate) fn counted_by(table: &Table, mapping: &ProposedTableMapping) -> CountedBy {
-    let mut responses = ["response_code", "response_body"]
-        .into_iter()
-        .filter_map(|role| table.column(mapping.column(role)?));
-    let optional = responses.find(|column| !column.required);
-    CountedBy {
-        created_at: mapping.mapped_field_sql(table, "created_at"),
-        response: optional.map(|column| column.written.clone()),
-    }
-}
-
 fn add_rows_of_rare_statuses(
     sample: &Sample,
     table: &Table,
@@ -168,7 +158,8 @@ fn add_rows_of_rare_statuses(
     };
     let sampled = row::distinct_texts(rows, &status.name);
     let words = status.seen.iter().map(|seen| &seen.word);
-    let rare = words.filter(|word| status::is_unclear(mapping, word) && !sampled.contains(*word));
+    let rare = words
+        .filter(|word| vocabulary::conventional_state(word).is_none() && !sampled.contains(*word));
     for word in rare.take(MAX_RARE_STATUSES) {
         let has_word = status.in_list_sql(std::slice::from_ref(word));
         rows.extend_from_slice(sample.rows_where(table, &has_word, ROWS_PER_RARE_STATUS)?);

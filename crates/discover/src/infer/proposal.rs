@@ -1,12 +1,12 @@
 //! A proposed mapping: relations, their columns and their states, each with its basis.
 
+use std::collections::BTreeSet;
+
 use crate::infer::basis::{Basis, Claim};
-use crate::infer::names::scoring::{ColumnScoringRules, best_scoring_column};
-use crate::infer::records::link::is_provider_idempotency_key;
 use crate::sample::catalogue::{Table, in_list_sql};
 use crate::sample::row::Row;
 use crate::sample::{Sample, Sampled};
-use mapping::ColumnRoleSource;
+use mapping::{ColumnRoleSource, Relation};
 
 /// The states of a payment whose outcome is not stored yet.
 pub(crate) const UNFINISHED_STATES: &[&str] = &["created", "open", "unknown"];
@@ -29,6 +29,7 @@ const NON_COLUMN_MAPPING_FIELDS: &[&str] = &[
     "failed",
     "in_progress",
     "done",
+    "paid",
     "not_named",
     "amount_unit",
     "order_paid",
@@ -77,11 +78,22 @@ pub struct ProposedDatabaseMapping {
     /// The proposed mapping of the orders table. It is `None` until the final mapping is assembled for the
     /// configuration file.
     pub orders: Option<ProposedTableMapping>,
-    /// The proposed mapping of the table that stores Adyen's webhook notifications. It is `None` until the final
-    /// mapping is assembled for the configuration file.
-    pub events: Option<ProposedTableMapping>,
-    /// The proposed mapping of the refunds. It too is `None` until the final mapping is assembled.
+
+    /// The negative rows of the payments' table, if they are its refunds.
     pub refunds: Option<ProposedTableMapping>,
+    pub open_tables: Vec<OpenTable>,
+    /// The roles, such as `payments.open`, that follow from a person's correction, and that a file therefore gets anew.
+    /// `orders.from` stands for the whole table.
+    pub(crate) reopened: BTreeSet<String>,
+}
+
+/// A table that may hold the orders or the idempotency records, and that is neither mapped nor declined.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenTable {
+    /// The schema and the name, quoted for SQL.
+    pub name: String,
+    pub relation: Relation,
+    pub evidence: String,
 }
 
 impl ProposedDatabaseMapping {
@@ -106,20 +118,6 @@ impl ProposedDatabaseMapping {
         let payments = self.payments.as_ref();
         self.has_separate_key_and_payment_tables()
             && !payments.is_some_and(ProposedTableMapping::has_unfinished_states)
-    }
-
-    /// Whether the payments may be mapped as a SELECT with joins. For a service with idempotency keys the plain table is
-    /// mapped instead, so that a resume can write to it.
-    pub(crate) fn may_join_payments(&self) -> bool {
-        let has_link = self
-            .payments
-            .as_ref()
-            .is_some_and(|payments| payments.has("record"));
-        let is_sure = self
-            .records
-            .as_ref()
-            .is_some_and(|records| records.basis != Basis::Guess);
-        !(has_link || (is_sure && self.is_idempotency_key_on_payment_row()))
     }
 
     pub fn lacks_idempotency_link(&self) -> bool {
@@ -408,52 +406,6 @@ impl ProposedTableMapping {
     pub(crate) fn unmap_column(&mut self, column: &str) {
         if let Some(role) = self.field_mapped_to_column(column) {
             self.remove_field_mapping(role);
-        }
-    }
-
-    /// Looks for a column with the idempotency key that was sent to the provider.
-    pub(crate) fn guess_provider_key_column(&mut self, table: &Table) {
-        let column = table.columns.iter().find(|column| {
-            is_provider_idempotency_key(column)
-                && self.field_mapped_to_column(&column.name).is_none()
-        });
-        if let Some(column) = column {
-            // `gateway_key` may just as well name the gateway.
-            let basis = if crate::infer::records::named::mentions_idempotency(column) {
-                Basis::Proven
-            } else {
-                Basis::Guess
-            };
-            self.set_field_mapping(
-                "provider_key",
-                ColumnRoleSource::One(column.name.clone()),
-                basis,
-            );
-        }
-    }
-
-    /// Guesses the column for each of these fields that is not mapped yet. A column is mapped to at most one field.
-    pub(crate) fn guess_unmapped_fields(&mut self, table: &Table, roles: &[&ColumnScoringRules]) {
-        for role in roles {
-            if self.field_mapping_for_role(role.name).is_some() {
-                continue;
-            }
-            let mut taken: Vec<&str> = self
-                .entries
-                .iter()
-                .filter_map(|entry| self.column(entry.role))
-                .collect();
-            // A `session_id` that is full of the provider's ids is no order.
-            if ["order_id", "provider"].contains(&role.name) {
-                taken.extend(table.stripe_ids.iter().map(|ids| ids.name.as_str()));
-            }
-            if let Some((column, basis)) = best_scoring_column(role, table, &taken) {
-                self.set_field_mapping(
-                    role.name,
-                    ColumnRoleSource::One(column.name.clone()),
-                    basis,
-                );
-            }
         }
     }
 }

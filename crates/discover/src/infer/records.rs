@@ -1,273 +1,203 @@
 //! The idempotency records: their table, their states, and their link to the payments.
+//!
+//! A table is mapped if its columns are those of requests, its rows show which are done, and values tie them to the
+//! payments. Any other table that could hold records stays open for a person.
 
-mod documents;
-mod key_link;
-pub(crate) mod link;
-pub(crate) mod named;
+mod columns;
+mod link;
 mod provider_key;
-mod recovery;
-mod request_link;
-mod unrelated;
-pub(crate) mod values;
+mod states;
 
 use mapping::Relation;
+use vocabulary as names;
 
-use super::basis::Basis;
-use super::payments::{Payments, counted_by, named_columns};
-use super::proposal::{IDEMPOTENCY_KEY_SQL_FIELD, ProposedTableMapping};
+use super::basis::Basis::{Answered, Guess, Proven};
+use super::payments::Payments;
+use super::proposal::{OpenTable, ProposedTableMapping};
 use super::zone;
 use crate::ask::Answers;
-use crate::sample::catalogue::{ColumnTypeKind, Table};
-use crate::sample::row::{self, Row};
-use crate::sample::{Sample, Sampled};
-use link::LinkedTableMapping;
+use crate::sample::catalogue::{CatalogueColumn, Table};
+use crate::sample::row;
+use crate::sample::{Missing, Sample, Sampled};
+use columns::Shape;
+pub(crate) use columns::{holds_requests, holds_stored_responses};
+pub(crate) use link::Link;
+
+/// The maximum number of tables whose rows are tested.
+const MAX_TESTED_TABLES: usize = 16;
 
 pub(crate) struct Records {
     pub table: Table,
     pub mapping: ProposedTableMapping,
+    pub link: Option<Link>,
+    shape: Shape,
+    rows: usize,
 }
 
 #[derive(Default)]
 pub(crate) struct Search {
     pub records: Option<Records>,
-    /// The payments' mapping, with its link to the records and the id by which others name a payment.
-    pub payments: Option<ProposedTableMapping>,
-    /// The tables that are named like records, but whose rows are about something else.
-    pub ruled_out: Vec<String>,
-    pub evidence: Option<String>,
+    pub open: Vec<OpenTable>,
 }
 
+/// `taken` names the tables that have another part in the mapping.
 pub(crate) fn find(
     sample: &Sample,
     payments: Option<&Payments>,
-    outbox: Option<&ProposedTableMapping>,
+    taken: &[String],
     answers: &Answers,
 ) -> Sampled<Search> {
     let mut search = Search::default();
-    let mut own = payments.map(|payments| payments.mapping.clone());
-    if !answers.declines("idempotency_keys.from") {
-        search.records = find_table(sample, payments, answers, &mut search.ruled_out)?;
-    }
-    let Some((payments, own)) = payments.zip(own.as_mut()) else {
-        if let Some(records) = &mut search.records {
-            complete(sample, records, None, answers)?;
-        }
+    if answers.declines("idempotency_keys.from") {
         return Ok(search);
-    };
-
-    let separate = search
-        .records
-        .as_mut()
-        .filter(|records| records.mapping.from != own.from);
-    let referring = separate
-        .iter()
-        .map(|records| &records.mapping)
-        .chain(outbox);
-    if own.basis_of("id") != Some(Basis::Answered)
-        && !referring
-            .clone()
-            .any(|mapping| names_payments_by_number(sample, mapping))
-    {
-        named_columns::map_public_payment_id(own, &payments.table);
     }
-    remove_if_never_set(own, "provider_key", &payments.rows);
-    if let Some(records) = separate {
-        let mut linked = LinkedTableMapping {
-            table: &payments.table,
-            relation: own,
-        };
-        find_link(sample, records, &mut linked, &payments.rows)?;
-        complete(sample, records, Some((payments, own)), answers)?;
-        if !own.has("record") && unrelated::is_about_something_else(sample, records, payments)? {
-            let name = &records.mapping.from;
-            search.evidence = Some(format!(
-                "{name} is left out, because its rows say nothing about these payments."
-            ));
-            search.records = None;
-        } else if !records.mapping.has("created_at") {
-            let name = &records.mapping.from;
-            search.evidence = Some(format!(
-                "{name} is left out, because nothing shows when its rows were made."
-            ));
-            own.remove_field_mapping(IDEMPOTENCY_KEY_SQL_FIELD);
-            own.remove_field_mapping("record");
-            search.records = None;
+    match answers.table(Relation::IdempotencyKeys, sample) {
+        Some(table) if payments.is_some_and(|payments| payments.table.written == table.written) => {
         }
-    } else if let Some(records) = &mut search.records {
-        answers.apply(Relation::IdempotencyKeys, &mut records.mapping);
-        records
-            .mapping
-            .entries
-            .extend(own.field_mapping_for_role("time_zone").cloned());
+        Some(table) => {
+            search.records = Some(read(sample, table, payments, answers)?);
+            return Ok(search);
+        }
+        None => {
+            let mut candidates = candidates(sample, payments, taken, answers)?;
+            let mapped = candidates
+                .iter()
+                .position(|records| records.may_be_mapped(payments));
+            search.records = mapped.map(|position| candidates.remove(position));
+            // Beside the records of the payments, only a second table that is tied to them is in question.
+            candidates.retain(|other| {
+                search.records.is_none() || (other.link.is_some() && other.shape > Shape::Keyed)
+            });
+            search.open = candidates.iter().map(Records::as_open).collect();
+        }
     }
-    search.payments = Some(own.clone());
+    if search.records.is_none() {
+        search.records = payments.and_then(|payments| on_payment_rows(payments, answers));
+    }
     Ok(search)
 }
 
-/// Goes by names first, then by documents under a key, and then by stored responses.
-fn find_table(
+/// Returns the tables that could hold the records, the likeliest first.
+pub(crate) fn candidates(
     sample: &Sample,
     payments: Option<&Payments>,
+    taken: &[String],
     answers: &Answers,
-    ruled_out: &mut Vec<String>,
-) -> Sampled<Option<Records>> {
-    let mut records = find_by_names(sample, payments, answers, ruled_out)?;
-    let is_separate = |records: &&Records| {
-        payments.is_none_or(|payments| payments.table.written != records.table.written)
+) -> Sampled<Vec<Records>> {
+    let mut tables: Vec<&Table> = sample.tables.iter().collect();
+    tables.retain(|table| !taken.contains(&table.written) && columns::could_hold_records(table));
+    tables.sort_by_key(|table| !holds_requests(table));
+    tables.truncate(MAX_TESTED_TABLES);
+    let mut all = Missing::gather(
+        tables
+            .into_iter()
+            .map(|table| read(sample, table, payments, answers)),
+    )?;
+    all.retain(|records| match records.shape {
+        Shape::Other => false,
+        Shape::Keyed => records
+            .link
+            .as_ref()
+            .zip(payments)
+            .is_some_and(|(link, payments)| link.basis == Proven && !link.is_reference(payments)),
+        Shape::Requests | Shape::Named => true,
+    });
+    all.sort_by_key(|records| {
+        let link = records.link.as_ref().map(|link| link.basis);
+        std::cmp::Reverse((link, records.shape, records.rows))
+    });
+    Ok(all)
+}
+
+fn read(
+    sample: &Sample,
+    table: &Table,
+    payments: Option<&Payments>,
+    answers: &Answers,
+) -> Sampled<Records> {
+    let rows = if holds_requests(table) {
+        sample.newest_rows(table)?
+    } else {
+        sample.glance(table)?
     };
-    let separate = records
-        .as_ref()
-        .filter(is_separate)
-        .map(|records| &records.mapping);
-    // A document that is there from the first write says nothing by its presence. Beside a lock, it is the reply.
-    if !separate.is_some_and(|known| {
-        let signs = ["status", "response_code", "locked_at", "lease_until"];
-        known.has("done") && signs.iter().any(|role| known.has(role))
-    }) && let Some(store) = documents::find_store(sample, payments)?
-    {
-        return Ok(Some(store));
+    let mut mapping = columns::draft(table, rows);
+    answers.apply(Relation::IdempotencyKeys, &mut mapping);
+    let shape = columns::shape(table, &mapping, rows);
+    let link = match payments {
+        Some(payments) => link::find(sample, (table, rows, &mapping), payments)?,
+        None => None,
+    };
+    let mut records = Records {
+        table: table.clone(),
+        mapping,
+        link,
+        shape,
+        rows: rows.len(),
+    };
+    if shape < Shape::Requests && records.mapping.basis != Answered {
+        return Ok(records);
     }
-    if !separate
-        .is_some_and(|known| known.basis != Basis::Guess && known.column("response_code").is_some())
-    {
-        let sure = separate.filter(|known| known.basis != Basis::Guess);
-        let is_candidate = |table: &Table| {
-            payments.is_none_or(|payments| payments.table.written != table.written)
-                && sure.is_none_or(|sure| sure.from == table.written)
-                && !ruled_out.contains(&table.written)
-        };
-        if let Some(mapping) = values::find_stored_responses(sample, is_candidate)? {
-            records = with_states(sample, mapping, answers)?;
-        }
+    let Records {
+        table,
+        mapping,
+        link,
+        ..
+    } = &mut records;
+    if let Some((link, payments)) = link.as_ref().zip(payments) {
+        link.complete_records(sample, (table, rows, mapping), payments)?;
     }
+    *table = states::count_values(sample, table, mapping)?;
+    states::map(mapping, table, payments);
+    if let Some(zone) = zone::claim(sample, table, mapping)? {
+        mapping.accept(zone);
+    }
+    answers.apply(Relation::IdempotencyKeys, mapping);
     Ok(records)
 }
 
-/// Takes the best table by its names that the rows do not contradict. That may be the payments' own.
-fn find_by_names(
-    sample: &Sample,
-    payments: Option<&Payments>,
-    answers: &Answers,
-    ruled_out: &mut Vec<String>,
-) -> Sampled<Option<Records>> {
-    loop {
-        let tables = sample
-            .tables
-            .iter()
-            .filter(|table| !ruled_out.contains(&table.written));
-        let Some(mapping) = named::find_idempotency_records(tables, payments) else {
-            return Ok(None);
+impl Records {
+    fn may_be_mapped(&self, payments: Option<&Payments>) -> bool {
+        let has_nothing_to_compare =
+            self.rows == 0 || payments.is_none_or(|payments| payments.rows.is_empty());
+        let is_tied = match self.shape {
+            Shape::Named => self.link.is_some() || has_nothing_to_compare,
+            Shape::Requests => self.link.is_some(),
+            Shape::Keyed | Shape::Other => false,
         };
-        let Some(payments) = payments else {
-            return with_states(sample, mapping, answers);
-        };
-        if mapping.from == payments.mapping.from {
-            let is_unused = is_never_set(mapping.column("key"), &payments.rows);
-            return Ok((!is_unused).then(|| Records {
-                table: payments.table.clone(),
-                mapping,
-            }));
+        is_tied
+            && ["key", "done", "created_at"]
+                .iter()
+                .all(|role| self.mapping.has(role))
+    }
+
+    pub fn as_open(&self) -> OpenTable {
+        let link = self.link.as_ref().map_or(
+            "nothing ties them to the payments".to_owned(),
+            Link::describe,
+        );
+        OpenTable {
+            name: self.table.written.clone(),
+            relation: Relation::IdempotencyKeys,
+            evidence: format!("{} recent rows, {link}", self.rows),
         }
-        if !unrelated::has_other_keys(sample, &mapping, payments)? {
-            return with_states(sample, mapping, answers);
-        }
-        ruled_out.push(mapping.from);
     }
 }
 
-/// Counts the values of the status and the recovery point, which say what the states are.
-fn with_states(
-    sample: &Sample,
-    mut mapping: ProposedTableMapping,
-    answers: &Answers,
-) -> Sampled<Option<Records>> {
-    let Some(table) = sample.table(&mapping.from) else {
-        return Ok(None);
-    };
+/// A service without a table of records may store the key in the payment's row.
+fn on_payment_rows(payments: &Payments, answers: &Answers) -> Option<Records> {
+    let table = &payments.table;
+    let mut mapping = ProposedTableMapping::new(table, Guess);
+    let key = table.column_named(names::IDEMPOTENCY_KEY, CatalogueColumn::may_be_id);
+    if let Some(key) = key.filter(|key| !row::is_never_set(&payments.rows, &key.name)) {
+        columns::map_key(&mut mapping, table, key);
+        mapping.basis = mapping.basis_of("key")?;
+    }
     answers.apply(Relation::IdempotencyKeys, &mut mapping);
-    let columns = ["status", "recovery_point"]
-        .into_iter()
-        .filter_map(|role| mapping.column(role));
-    let columns: Vec<String> = columns.map(str::to_owned).collect();
-    let table = sample.count_values(table, &columns, &counted_by(table, &mapping))?;
-    recovery::map_recovery_points(&mut mapping, &table);
-    named::map_record_states(&mut mapping, &table);
-    answers.apply(Relation::IdempotencyKeys, &mut mapping);
-    Ok(Some(Records { table, mapping }))
-}
-
-/// Takes the link from the catalogue, and then checks or finds it in the rows.
-fn find_link(
-    sample: &Sample,
-    records: &mut Records,
-    payments: &mut LinkedTableMapping<'_>,
-    rows: &[Row],
-) -> Sampled<()> {
-    let stored = sample.newest_rows(&records.table)?;
-    let mut records = LinkedTableMapping {
-        table: &records.table,
-        relation: &mut records.mapping,
-    };
-    link::map_key_link_from_catalogue(&mut records, payments);
-    let link = payments.relation.field_mapping_for_role("record");
-    let key = link.and_then(|link| link.composite_field_part("key")?.first());
-    if is_never_set(key.map(String::as_str), rows) {
-        payments
-            .relation
-            .remove_field_mapping(IDEMPOTENCY_KEY_SQL_FIELD);
-        payments.relation.remove_field_mapping("record");
-    }
-    let keys = match records.relation.mapped_field_sql(records.table, "key") {
-        Some(sql) => sample.evaluate(records.table, stored, &sql)?,
-        None => Vec::new(),
-    };
-    let keys = keys.into_iter().flatten().collect();
-    key_link::find_key_column(records.relation, payments, rows, &keys);
-    if key_link::verify(sample, payments, rows, &keys)? && link::is_settled(payments.relation) {
-        return Ok(());
-    }
-    link::find_in_finished_rows(sample, &mut records, payments)
-}
-
-/// Adds what depends on the rows or on the payments: the times, their zone, and the state `unknown`.
-fn complete(
-    sample: &Sample,
-    records: &mut Records,
-    payments: Option<(&Payments, &ProposedTableMapping)>,
-    answers: &Answers,
-) -> Sampled<()> {
-    let Records { table, mapping } = records;
-    remove_if_never_set(mapping, "provider_key", sample.newest_rows(table)?);
-    if !payments.is_some_and(|(_, own)| own.has_unfinished_states()) {
-        recovery::map_unknown_outcome_state(mapping, table);
-    }
-    let zone = zone::claim(sample, table, mapping)?;
-    for claim in zone
-        .into_iter()
-        .chain(values::time_claims(sample, table, mapping, payments)?)
-    {
-        mapping.accept(claim);
-    }
-    answers.apply(Relation::IdempotencyKeys, mapping);
-    Ok(())
-}
-
-/// Whether records or outbox events refer to a payment by its row number, which then has to stay its id.
-fn names_payments_by_number(sample: &Sample, mapping: &ProposedTableMapping) -> bool {
-    let table = sample.table(&mapping.from);
-    let column = table.and_then(|table| table.column(mapping.column("payment_id")?));
-    column.is_some_and(|column| column.kind() == ColumnTypeKind::Whole)
-}
-
-/// A column that the service never fills holds no key, whatever its name says.
-fn is_never_set(column: Option<&str>, rows: &[Row]) -> bool {
-    column.is_some_and(|column| {
-        !rows.is_empty() && row::texts(rows, column).all(|text| text.is_none())
+    mapping.has("key").then(|| Records {
+        table: table.clone(),
+        mapping,
+        link: None,
+        shape: Shape::Named,
+        rows: payments.rows.len(),
     })
-}
-
-pub(crate) fn remove_if_never_set(mapping: &mut ProposedTableMapping, role: &str, rows: &[Row]) {
-    if is_never_set(mapping.column(role), rows) && mapping.basis_of(role) != Some(Basis::Answered) {
-        mapping.remove_field_mapping(role);
-    }
 }

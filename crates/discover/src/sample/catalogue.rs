@@ -1,9 +1,8 @@
 //! A table's description in the catalogue, as `tables.sql` returns it.
 
+use mapping::ColumnRoleSource;
 use rehearsal::value::is_uuid;
 use serde::Deserialize;
-
-use crate::infer::states::MappedPaymentState;
 
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 pub struct Table {
@@ -12,7 +11,7 @@ pub struct Table {
     pub written: String,
     /// The query planner's estimate of the table's row count. It is zero or negative if the rows were never counted.
     pub rows: f64,
-    pub comment: Option<String>,
+
     pub columns: Vec<CatalogueColumn>,
     pub links: Vec<CatalogueForeignKey>,
     pub indexes: Vec<Index>,
@@ -57,15 +56,12 @@ pub struct CatalogueColumn {
     pub default: Option<String>,
     /// Whether this is an identity column or a generated column, whose value the server supplies.
     pub generated: bool,
-    pub comment: Option<String>,
+
     /// CHECK constraints on this column alone.
     pub checks: Vec<String>,
     /// The sampled values, most frequent first. Empty if the column was not sampled or has no rows.
     #[serde(skip)]
     pub seen: Vec<ObservedValue>,
-    /// The values of a status whose meaning the provider's charges have shown.
-    #[serde(skip)]
-    pub proven: Vec<(String, MappedPaymentState)>,
 }
 
 /// A value that occurs in the sampled rows of a column, with what those rows show about it.
@@ -73,8 +69,7 @@ pub struct CatalogueColumn {
 pub struct ObservedValue {
     pub word: String,
     pub rows: i64,
-    /// Whether the value is transient, which means that rows have it only for a short time.
-    pub passes: bool,
+
     pub responses: StoredResponsePresence,
 }
 
@@ -96,9 +91,6 @@ pub struct CatalogueForeignKey {
     pub written: String,
     /// The columns of the referenced table, in the same order as the referencing `columns`.
     pub targets: Vec<String>,
-    /// The text before the id, such as `sale,`, in a reference that only the rows have shown.
-    #[serde(skip)]
-    pub prefix: Option<String>,
 }
 
 impl CatalogueForeignKey {
@@ -146,13 +138,6 @@ pub enum ColumnTypeKind {
 impl Table {
     pub fn column(&self, name: &str) -> Option<&CatalogueColumn> {
         self.columns.iter().find(|column| column.name == name)
-    }
-
-    /// The type of the primary key's first column.
-    pub(crate) fn primary_key_kind(&self) -> Option<ColumnTypeKind> {
-        let primary = self.indexes.iter().find(|index| index.primary)?;
-        self.column(primary.columns.first()?.as_deref()?)
-            .map(CatalogueColumn::kind)
     }
 
     /// The column that is the primary key, by itself or within a [scope](Self::key_scope).
@@ -208,6 +193,30 @@ impl Table {
     /// Whether a foreign key leads to the other table.
     pub(crate) fn refers_to(&self, other: &Self) -> bool {
         self.links.iter().any(|link| link.written == other.written)
+    }
+
+    pub(crate) fn unique_indexes_with(
+        &self,
+        column: &CatalogueColumn,
+    ) -> impl Iterator<Item = &Index> {
+        self.indexes
+            .iter()
+            .filter(|index| index.unique && index.has_column(&column.name))
+    }
+
+    /// Whether a constraint keeps two rows from having the same value in this column.
+    pub(crate) fn is_unique(&self, column: &CatalogueColumn) -> bool {
+        self.unique_indexes_with(column)
+            .any(|index| index.columns.len() == 1 && index.only.is_none())
+    }
+
+    /// The numbers that are no keys, and so may be amounts.
+    pub(crate) fn number_columns(&self) -> impl Iterator<Item = &CatalogueColumn> {
+        self.columns.iter().filter(|column| {
+            column.is_number()
+                && !self.is_foreign_key_column(column)
+                && self.primary_key_column() != Some(column)
+        })
     }
 
     /// Whether an index over all rows begins with the column.
@@ -267,6 +276,45 @@ impl CatalogueColumn {
             "timestamp" | "timestamp without time zone" => ColumnTypeKind::LocalTime,
             _ => ColumnTypeKind::Other,
         }
+    }
+
+    pub(crate) fn source(&self) -> ColumnRoleSource {
+        ColumnRoleSource::One(self.name.clone())
+    }
+
+    pub(crate) fn is_text(&self) -> bool {
+        self.kind() == ColumnTypeKind::Text
+    }
+
+    pub(crate) fn is_word(&self) -> bool {
+        matches!(self.kind(), ColumnTypeKind::Text | ColumnTypeKind::Enum)
+    }
+
+    pub(crate) fn is_whole(&self) -> bool {
+        self.kind() == ColumnTypeKind::Whole
+    }
+
+    pub(crate) fn may_be_id(&self) -> bool {
+        matches!(
+            self.kind(),
+            ColumnTypeKind::Text | ColumnTypeKind::Uuid | ColumnTypeKind::Whole
+        )
+    }
+
+    pub(crate) fn may_be_status(&self) -> bool {
+        self.is_word() || self.is_whole()
+    }
+
+    pub(crate) fn may_be_document(&self) -> bool {
+        matches!(
+            self.kind(),
+            ColumnTypeKind::Json | ColumnTypeKind::Text | ColumnTypeKind::Bytes
+        )
+    }
+
+    /// Whether it is a flag, or a time that a row may lack.
+    pub(crate) fn may_be_mark(&self) -> bool {
+        self.kind() == ColumnTypeKind::Bool || (self.is_time() && !self.required)
     }
 
     pub(crate) fn is_number(&self) -> bool {
@@ -359,20 +407,6 @@ impl CatalogueColumn {
             .flat_map(|rule| extract_string_literals(rule))
             .flat_map(|literal| parse_sql_array_literal(&literal).unwrap_or_else(|| vec![literal]))
             .collect()
-    }
-
-    /// Returns the values that the column's comment explains, each with its meaning, as in
-    /// `N = new, P = pending at the bank`.
-    pub(crate) fn values_explained_in_comment(&self) -> Vec<(String, String)> {
-        let pair = |piece: &str| {
-            let (word, meaning) = piece.split_once(['=', '-', '–'])?;
-            let word = word.rsplit(':').next()?.trim().trim_matches(['\'', '"']);
-            let short = !word.is_empty() && !word.contains(char::is_whitespace);
-            short.then(|| (word.to_owned(), meaning.trim().to_owned()))
-        };
-        let comment = self.comment.as_deref().unwrap_or("");
-        let pairs: Vec<_> = comment.split([',', ';', '\n']).filter_map(pair).collect();
-        if pairs.len() > 1 { pairs } else { Vec::new() }
     }
 
     /// Returns the default as the column's values read as text, if it is a text or a number.

@@ -59,6 +59,16 @@ impl Place {
         places.collect()
     }
 
+    /// A column of a table without rows.
+    pub fn empty(column: &CatalogueColumn) -> Self {
+        Self {
+            column: column.clone(),
+            path: Vec::new(),
+            values: BTreeMap::new(),
+            is_always_readable: true,
+        }
+    }
+
     pub fn is_column(&self) -> bool {
         self.path.is_empty()
     }

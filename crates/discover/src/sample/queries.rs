@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use chrono::TimeDelta;
 use mapping::zone::{TableTimeZoneOffsets, utc_table_time_zone_offsets_sql};
-use payments::time::Instant;
+
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -13,7 +12,6 @@ use super::catalogue::{
 };
 use super::row::{self, Row};
 use super::{Query, Sample, Sampled};
-use crate::infer::names::{roles, scoring::best_scoring_column};
 
 pub const NEWEST_ROWS: usize = 1_000;
 
@@ -40,17 +38,9 @@ struct CountedValue {
     position: usize,
     word: String,
     total: i64,
-    oldest: Option<Instant>,
-    newest: Option<Instant>,
+
     answered: i64,
     unanswered: i64,
-}
-
-/// What the rows of each value are compared by, as SQL over the row `t`.
-pub(crate) struct CountedBy {
-    pub created_at: Option<String>,
-    /// The column of a stored response.
-    pub response: Option<String>,
 }
 
 impl Sample {
@@ -131,8 +121,8 @@ impl Sample {
         limit: usize,
         parameters: Vec<Vec<String>>,
     ) -> Sampled<&[Row]> {
-        let order = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, table, &[])
-            .map(|(column, _)| column)
+        let order = table
+            .created_column()
             .or(table.primary_key_column())
             .map(|column| format!(" ORDER BY {} DESC NULLS LAST", column.written))
             .unwrap_or_default();
@@ -196,7 +186,13 @@ impl Sample {
     }
 
     /// Counts the values of several columns in one scan, and returns a copy of the table whose columns have them.
-    pub fn count_values(&self, table: &Table, names: &[String], by: &CountedBy) -> Sampled<Table> {
+    /// `response` is the column of a stored response, whose presence is counted too.
+    pub fn count_values(
+        &self,
+        table: &Table,
+        names: &[String],
+        response: Option<&CatalogueColumn>,
+    ) -> Sampled<Table> {
         let mut counted = table.clone();
         let mut columns: Vec<&mut CatalogueColumn> = counted.columns.iter_mut().collect();
         columns.retain(|column| names.contains(&column.name));
@@ -209,15 +205,15 @@ impl Sample {
         }
         let sql = format!(
             "SELECT pg_catalog.to_jsonb(c) AS document FROM (\
-             SELECT v.position, v.word, count(*) AS total, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \
+             SELECT v.position, v.word, count(*) AS total, \
              count(*) FILTER (WHERE s.answered) AS answered, count(*) FILTER (WHERE NOT s.answered) AS unanswered \
-             FROM (SELECT ARRAY[{}] AS words, {} AS made, {} AS answered FROM {} t{}) AS s, \
+             FROM (SELECT ARRAY[{}] AS words, {} AS answered FROM {} t{}) AS s, \
              pg_catalog.unnest(s.words) WITH ORDINALITY AS v (word, position) \
              WHERE v.word IS NOT NULL GROUP BY v.position, v.word ORDER BY count(*) DESC, v.word LIMIT 2000) AS c",
             words.join(", "),
-            by.created_at.as_deref().unwrap_or("NULL::timestamptz"),
-            (by.response.as_ref()).map_or("NULL::boolean".to_owned(), |sql| format!(
-                "{sql} IS NOT NULL"
+            response.map_or("NULL::boolean".to_owned(), |column| format!(
+                "{} IS NOT NULL",
+                column.written
             )),
             table.written,
             scanned_part(table),
@@ -293,34 +289,24 @@ fn last_pages(table: &Table, pages: usize) -> String {
 
 /// Returns a column in whose order an index has the rows from the oldest to the newest.
 fn indexed_growing_column(table: &Table) -> Option<&CatalogueColumn> {
-    let time = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, table, &[]);
     let serial = table
         .primary_key_column()
         .filter(|key| key.kind() == ColumnTypeKind::Whole);
-    let mut columns = time.map(|(column, _)| column).into_iter().chain(serial);
+    let mut columns = table.created_column().into_iter().chain(serial);
     columns.find(|column| table.is_indexed(column))
 }
 
-/// Marks a value as transient if only recent rows have it, in a table that also has old rows.
 fn observed_values(values: &[&CountedValue]) -> Vec<ObservedValue> {
     if values.len() > MAX_STATUS_VALUES {
         return Vec::new();
     }
-    let first = values.iter().filter_map(|value| value.oldest).min();
-    let last = values.iter().filter_map(|value| value.newest).max();
-    let passes = |value: &CountedValue| {
-        let (Some(first), Some(last), Some(oldest)) = (first, last, value.oldest) else {
-            return false;
-        };
-        last.signed_duration_since(first) > TimeDelta::days(14)
-            && last.signed_duration_since(oldest) < TimeDelta::days(2)
-    };
+
     values
         .iter()
         .map(|value| ObservedValue {
             word: value.word.clone(),
             rows: value.total,
-            passes: passes(value),
+
             responses: match (value.answered, value.unanswered) {
                 (1.., 0) => StoredResponsePresence::Always,
                 (0, 1..) => StoredResponsePresence::Never,

@@ -1,13 +1,10 @@
 //! Reads the catalogue: every name first, then everything about the tables that may matter.
 
 use std::collections::HashSet;
+use vocabulary::{self as names, Names, Topic};
 
 use super::Sample;
 use super::catalogue::{Storage, Table};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::{
-    meanings_of_first_comment_words, name_meanings, score_name_by_word_meanings,
-};
 use monitor::store_error::StoreError;
 use store::rows;
 use store::rows::{Field, ResultRowReader};
@@ -17,7 +14,7 @@ use store::sql::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
 /// The query for every table's name and columns. It is fast even with 10,000 tables.
 const TABLE_NAMES_SQL: &str = include_str!("names.sql");
 
-/// The query for the types, defaults, checks, keys, indexes and comments of selected tables.
+/// The query for the types, defaults, checks, keys and indexes of selected tables.
 const TABLE_DETAILS_SQL: &str = include_str!("tables.sql");
 
 const SHARD_ROW_COUNT_SQL: &str = include_str!("shards.sql");
@@ -29,24 +26,15 @@ pub const MAX_DETAILED_TABLES: usize = 150;
 /// and then its event or customer.
 const MAX_FOREIGN_KEY_HOPS: usize = 2;
 
-/// The score of each word in a name, by how relevant it is to payments. The scores only decide which tables are read in
-/// detail.
-const NAME_RELEVANCE_SCORES: &[(S, i32)] = &[
-    (S::Payment, 6),
-    (S::Idempotency, 8),
-    (S::Outbox, 8),
-    (S::Movement, 4),
-    (S::Provider, 3),
-    (S::ProviderId, 3),
-    (S::ProviderRef, 3),
-    (S::Currency, 3),
-    (S::Amount, 2),
-    (S::Fingerprint, 2),
-    (S::RequestId, 2),
-    (S::Inbox, 2),
-    (S::Status, 1),
-    (S::Response, 1),
-    (S::Order, 1),
+/// In a database with more tables than that, those with the most of these columns are read.
+const TELLING_COLUMNS: [Names; 7] = [
+    names::AMOUNT,
+    names::CURRENCY,
+    names::PROVIDER_REF,
+    names::ORDER_ID,
+    names::KEY,
+    names::FINGERPRINT,
+    names::RESPONSE_BODY,
 ];
 
 struct TableSummary {
@@ -55,11 +43,11 @@ struct TableSummary {
     id: i64,
     name: String,
     written: String,
-    comment: Option<String>,
+
     columns: Vec<String>,
 }
 
-rows! { TableSummary { database, login, id, name, written, comment, columns } }
+rows! { TableSummary { database, login, id, name, written, columns } }
 
 impl Field for Table {
     fn field(reader: &ResultRowReader<'_>, column: &str) -> Result<Self, StoreError> {
@@ -68,22 +56,13 @@ impl Field for Table {
 }
 
 impl TableSummary {
-    fn relevance_score(&self) -> i32 {
-        let mut reported = name_meanings(&self.name);
-        reported.extend(
-            self.comment
-                .as_deref()
-                .map(meanings_of_first_comment_words)
-                .unwrap_or_default(),
-        );
-        let columns: Vec<_> = self
-            .columns
-            .iter()
-            .flat_map(|column| name_meanings(column))
-            .collect();
-        score_name_by_word_meanings(NAME_RELEVANCE_SCORES, &reported)
-            .saturating_mul(2)
-            .saturating_add(score_name_by_word_meanings(NAME_RELEVANCE_SCORES, &columns))
+    fn relevance(&self) -> (bool, usize) {
+        let is_named = names::mentions(&self.name, &[Topic::Payment, Topic::Key])
+            || names::ORDERS.has_table(&self.name)
+            || names::OUTBOX.has_table(&self.name);
+        let has = |names: &&Names| self.columns.iter().any(|column| names.has(column));
+        let telling = TELLING_COLUMNS.iter().filter(has).count();
+        (is_named || telling > 1, telling)
     }
 }
 
@@ -94,7 +73,7 @@ pub(crate) async fn read_catalogue(reading: &mut ReadOnlyConnection) -> Result<S
         .first()
         .map(|outline| outline.database.clone())
         .unwrap_or_default();
-    outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.relevance_score()));
+    outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.relevance()));
     let ids = outlines
         .iter()
         .take(MAX_DETAILED_TABLES)

@@ -1,5 +1,7 @@
-//! A sampled row as JSON. Rows hold customers' data, so they are never printed or written.
+//! A sampled row as JSON. Rows hold customers' data, so they are never written, and only offers show a few values.
 
+use payments::time::Instant;
+use rehearsal::value::StoredTime;
 use std::collections::BTreeSet;
 
 use serde::de::DeserializeOwned;
@@ -54,6 +56,22 @@ pub(crate) fn column_text(row: &Row, column: &str) -> Option<String> {
 
 pub(crate) fn is_column_null(row: &Row, column: &str) -> bool {
     row.get(column).is_none_or(Value::is_null)
+}
+
+/// A column that the service never fills holds nothing, whatever its name says.
+pub(crate) fn is_never_set(rows: &[Row], column: &str) -> bool {
+    !rows.is_empty() && texts(rows, column).all(|text| text.is_none())
+}
+
+/// Whether a flag is true, or a time is set.
+pub(crate) fn is_marked(row: &Row, column: &str) -> bool {
+    row.get(column)
+        .is_some_and(|value| !value.is_null() && value != false)
+}
+
+/// Reads the text of a time. One without a zone is taken for UTC.
+pub(crate) fn time(text: Option<&str>, near: Instant) -> Option<Instant> {
+    Some(StoredTime::parse_from_json_value(&text?.into(), near)?.at)
 }
 
 /// The JSON document that a text column holds, or else the value itself.

@@ -9,7 +9,6 @@ WITH columns AS (
     'required', a.attnotnull OR t.typnotnull,
     'default', pg_catalog.pg_get_expr(d.adbin, d.adrelid),
     'generated', a.attidentity <> '' OR a.attgenerated <> '',
-    'comment', pg_catalog.col_description(a.attrelid, a.attnum),
     'checks', pg_catalog.to_json(ARRAY(
         SELECT pg_catalog.pg_get_constraintdef(k.oid) FROM pg_catalog.pg_constraint k
         WHERE k.contype = 'c' AND k.conrelid = a.attrelid AND k.conkey = ARRAY[a.attnum])
@@ -57,7 +56,6 @@ SELECT pg_catalog.json_build_object(
   'rows', GREATEST(r.reltuples, (
     SELECT pg_catalog.sum(GREATEST(p.reltuples, 0)) FROM pg_catalog.pg_inherits i
     JOIN pg_catalog.pg_class p ON p.oid = i.inhrelid WHERE i.inhparent = r.oid)),
-  'comment', pg_catalog.obj_description(r.oid, 'pg_class'),
   'is_partly_hidden', NOT pg_catalog.has_table_privilege(r.oid, 'SELECT'),
   'storage', CASE WHEN r.relkind IN ('v', 'f') THEN 'view' WHEN r.relkind = 'p' OR r.relhassubclass THEN 'partitioned' ELSE 'plain' END,
   'columns', c.list,

@@ -6,15 +6,13 @@ use mapping::ColumnRoleSource;
 use payments::undecided::UndecidedPart;
 use toml_edit::{Array, DocumentMut, Item, TableLike, value};
 
-use super::offered::Offered;
-use super::revision::replace_value;
+use super::sections::replace_value;
 use super::{field_mapping_to_toml, schema_section};
 use crate::{Change, Correction, STATUS_LISTS};
 
 /// Returns the text with the correction, or unchanged if it lacks the table's section.
 pub fn correct(text: &str, schema: &str, correction: &Correction) -> Result<String, String> {
-    let (mut offered, rest) = Offered::split_off(text, schema);
-    let mut document = rest.parse::<DocumentMut>().map_err(|why| why.to_string())?;
+    let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
     let all = document.get_mut("schemas");
     let Some(described) = all.and_then(|all| all.get_mut(schema)?.as_table_like_mut()) else {
         return Ok(text.to_owned());
@@ -30,12 +28,8 @@ pub fn correct(text: &str, schema: &str, correction: &Correction) -> Result<Stri
     {
         change_table(tables, correction);
     }
-    if correction.change == Change::ProposeAgain {
-        offered.forget_all(is_concerned);
-    }
-    let mut text = document.to_string();
-    offered.insert_into(&mut text, schema);
-    Ok(text)
+
+    Ok(document.to_string())
 }
 
 fn change_table(tables: &mut dyn TableLike, correction: &Correction) {
@@ -88,8 +82,7 @@ pub fn set_undecided(
     schema: &str,
     parts: &BTreeSet<UndecidedPart>,
 ) -> Result<String, String> {
-    let (offered, rest) = Offered::split_off(text, schema);
-    let mut document = rest.parse::<DocumentMut>().map_err(|why| why.to_string())?;
+    let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
     let described = schema_section(&mut document, schema)?;
     if parts.is_empty() {
         described.remove("undecided");
@@ -97,7 +90,5 @@ pub fn set_undecided(
         let names = parts.iter().map(ToString::to_string);
         described.insert("undecided", value(names.collect::<Array>()));
     }
-    let mut text = document.to_string();
-    offered.insert_into(&mut text, schema);
-    Ok(text)
+    Ok(document.to_string())
 }

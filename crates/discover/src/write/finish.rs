@@ -15,7 +15,6 @@ use rehearsal::report::RehearsalReport;
 use serde_json::Value as Json;
 use toml_edit::{DocumentMut, InlineTable, Item, Key, Value};
 
-use super::offered::Offered;
 use super::{append_section, extend_list, get_or_create_section, schema_section};
 use crate::ProposedResumeWrites;
 use crate::infer::finish::proposal::{FILL_IN_MARKER, RowWrite, StepWrites, Target};
@@ -175,8 +174,9 @@ impl Finish {
         if self.accepted.is_empty() {
             return Ok(config.to_owned());
         }
-        let (offered, text) = Offered::split_off(config, &self.schema);
-        let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
+        let mut document = config
+            .parse::<DocumentMut>()
+            .map_err(|why| why.to_string())?;
         let schema = schema_section(&mut document, &self.schema)?;
         let listed = schema.get("accepted_differences").and_then(Item::as_array);
         let listed: Vec<&str> = listed
@@ -187,9 +187,7 @@ impl Finish {
         let mut new = self.accepted.clone();
         new.retain(|name| !listed.contains(&name.as_str()));
         extend_list(schema, "accepted_differences", &new)?;
-        let mut text = document.to_string();
-        offered.insert_into(&mut text, &self.schema);
-        Ok(text)
+        Ok(document.to_string())
     }
 }
 

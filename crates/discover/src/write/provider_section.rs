@@ -28,9 +28,9 @@ pub fn uses_stripe(found: &DiscoveredDatabase) -> bool {
     let column = payments.and_then(|payments| payments.column("provider_ref"));
     related.has_stripe_ids
         || related
-            .methods
+            .provider
             .as_ref()
-            .is_some_and(|methods| methods.mentions_provider(STRIPE))
+            .is_some_and(|column| column.mentions(STRIPE))
         || column.is_some_and(|name| name.to_lowercase().contains(STRIPE))
 }
 
@@ -42,77 +42,26 @@ pub fn choose_configured_provider<'a>(
     if let [only] = providers {
         return Some(only);
     }
-    let known = found.detected_provider_adapters();
+    let column = found.related.provider.as_ref();
     let mut named = providers.iter().filter(|adapter| {
         if uses_stripe(found) {
             adapter.name.as_str().to_lowercase().contains(STRIPE)
         } else {
-            known.len() == 1 && known.contains(adapter.kind.as_str())
+            column.is_some_and(|column| column.mentions(adapter.name.as_str()))
         }
     });
     let first = named.next()?;
     named.next().is_none().then_some(first)
 }
 
-/// Returns the name of the provider section for a payment method. It prefers a section named after the method, then one
-/// that uses the adapter `kind`, and otherwise returns the name that a new section would get.
-pub fn section_name_for_method(providers: &[Adapter], kind: &str, method: &str) -> String {
-    let by_name = providers.iter().find(|one| one.name.as_str() == method);
-    let configured = by_name.or_else(|| providers.iter().find(|one| one.kind == kind));
-    configured.map_or_else(|| kind.to_owned(), |adapter| adapter.name.to_string())
-}
-
-/// The adapters of the recognised providers that the configuration lacks.
-pub fn detected_but_unconfigured_providers(
-    providers: &[Adapter],
-    found: &DiscoveredDatabase,
-) -> Vec<&'static str> {
-    let is_missing = |kind: &&str| {
-        !providers
-            .iter()
-            .any(|one| one.kind == *kind || one.name.as_str() == *kind)
-    };
-    found
-        .detected_provider_adapters()
-        .into_iter()
-        .filter(is_missing)
-        .collect()
-}
-
-/// The commented-out sections for a configuration without a provider.
+/// The commented-out section for a configuration without a provider.
 pub fn commented_provider_sections(found: &DiscoveredDatabase) -> String {
-    let stripe = uses_stripe(found).then(|| STRIPE_SECTION_TEMPLATE.to_owned());
-    let known = found
-        .detected_provider_adapters()
-        .into_iter()
-        .filter_map(commented_adapter_section);
-    let sections: Vec<String> = stripe.into_iter().chain(known).collect();
-    if sections.is_empty() {
-        GENERIC_PROVIDER_TEMPLATE.to_owned()
+    let template = if uses_stripe(found) {
+        STRIPE_SECTION_TEMPLATE
     } else {
-        sections.join("\n")
-    }
-}
-
-fn commented_adapter_section(kind: &str) -> Option<String> {
-    let adapter = provider::built_in_adapter(kind)?;
-    let auth = adapter.auth?;
-    let mut lines = vec![
-        format!(
-            "## Your data suggests the provider {kind}. docs/providers/providers.md says what its variables hold. Set them,"
-        ),
-        "## remove one # from the next lines, and run `unstuck init` again.".to_owned(),
-        format!("# [providers.{kind}]"),
-        format!("# secret_env = \"{}\"", auth.variable),
-    ];
-    lines.extend(
-        auth.user_variable
-            .map(|name| format!("# user_env = \"{name}\"")),
-    );
-    if adapter.address.is_none() {
-        lines.push("## Also set base_url to the address that the provider gave you.".to_owned());
-    }
-    Some(lines.join("\n") + "\n")
+        GENERIC_PROVIDER_TEMPLATE
+    };
+    template.to_owned()
 }
 
 /// Adds `links` and `further_links`, which tie charge fields to our columns, to a provider's section that has no `links`.

@@ -2,8 +2,6 @@
 
 use toml_edit::{Key, Value};
 
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::name_meanings;
 use crate::sample::catalogue::ColumnTypeKind::{Instant, LocalTime, Whole};
 use crate::{CatalogueColumn, Table};
 
@@ -17,14 +15,9 @@ pub fn response_table_section(schema: &str, table: &Table) -> Result<String, &'s
     let at = times
         .find(|column| matches!(column.kind(), Instant | LocalTime))
         .ok_or("time")?;
-    let status = [S::ResponseCode, S::Status, S::Code]
-        .into_iter()
-        .find_map(|sense| {
-            table.columns.iter().find(|column| {
-                column.kind() == Whole && name_meanings(&column.name).contains(&Some(sense))
-            })
-        })
-        .ok_or("number that is called status or code")?;
+    let status = table
+        .column_named(vocabulary::HTTP_STATUS, CatalogueColumn::is_whole)
+        .ok_or("number that is called status or status_code")?;
     let [id, at, status] = [id, at, status].map(|CatalogueColumn { name, .. }| Value::from(name));
     Ok(format!(
         "[schemas.{}.tables.api_requests]\nfrom = {}\nid = {id}\nat = {at}\nstatus = {status}\n",

@@ -13,7 +13,7 @@ use crate::{
     Mapping, Relation, RelationMapping,
 };
 
-const RECORD_LINK_SYNTAX_HELP: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
+const RECORD_LINK_SYNTAX_HELP: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … }, { order_id = … } and { \
  provider_ref = … }. Each pairs a field of the idempotency record with the payment's column \
  that holds the same value, or with { sql = \"an expression\" }";
 

@@ -33,7 +33,7 @@ pub async fn ask(
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), Failure> {
-    let has_order_candidates = search.lacks_orders(&draft.found)
+    let has_order_candidates = draft.found.lacks_order_table()
         && !search
             .inspector
             .order_candidates(&draft.found, None)

@@ -178,6 +178,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
             OfferedRole::Amount => "holds the amount",
             OfferedRole::Currency => "holds the currency",
             OfferedRole::Address => "holds the buyer's e-mail address",
+            OfferedRole::Payer => "identifies the payer",
             OfferedRole::ChargeId => "holds the provider's id of the charge",
             OfferedRole::Time => "holds the time at which a payment began",
         };
@@ -238,6 +239,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
             OfferedRole::Id
             | OfferedRole::Currency
             | OfferedRole::Address
+            | OfferedRole::Payer
             | OfferedRole::ChargeId => &[],
         };
         let mut corrections: Vec<Correction> = dependent

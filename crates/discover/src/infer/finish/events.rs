@@ -1,6 +1,9 @@
 //! Proposes the event rows that a step inserts. An outbox is recognised by its rows, whatever the table is called.
 
 use std::collections::{BTreeMap, BTreeSet};
+use vocabulary::{
+    MappedPaymentState, Topic, mentions, split_name_into_words, state_implied_by_name,
+};
 
 use rehearsal::changes::is_expiry_or_deadline_column_name;
 use rehearsal::footprint::table::{Column, Kind};
@@ -9,9 +12,6 @@ use serde_json::Value;
 
 use super::template::{ColumnValueTemplateBuilder, ExampleValue, is_word_from_code};
 use super::{ColumnAssignments, Example, ExampleRow, FILL_IN_MARKER};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::{name_meanings, split_name_into_words};
-use crate::infer::states::{MappedPaymentState, state_implied_by_name};
 use crate::sample::catalogue::CatalogueColumn;
 
 /// The maximum number of events that one finish is taken to write to one table.
@@ -102,18 +102,14 @@ enum Announcement {
 
 fn announces(topic: &str, part: &Part) -> Option<Announcement> {
     let has_several_words = split_name_into_words(topic).len() > 1;
-    let subjects = [S::Payment, S::Order, S::Event, S::Received];
+
     let mut columns = part.table.columns.iter();
     match state_implied_by_name(topic) {
         Some(MappedPaymentState::Succeeded | MappedPaymentState::Failed) => {
             Some(Announcement::Outcome)
         }
         _ if !has_several_words => None,
-        _ if name_meanings(topic)
-            .iter()
-            .flatten()
-            .any(|sense| subjects.contains(sense)) =>
-        {
+        _ if mentions(topic, &[Topic::Payment, Topic::Order, Topic::Event]) => {
             Some(Announcement::Subject)
         }
         _ => columns
@@ -159,7 +155,7 @@ fn event_value<'a>(
             "{uuid}".into()
         }
         _ if distinct.len() > 1
-            || (samples.len() < 2 && !name_meanings(column.name()).contains(&Some(S::Type))) =>
+            || (samples.len() < 2 && !mentions(column.name(), &[Topic::Type])) =>
         {
             template
         }

@@ -7,15 +7,14 @@ use rehearsal::changes::is_version_counter_name;
 use rehearsal::history::PaymentOperationRowKind::Order;
 use rehearsal::paid_orders::{OrderSincePayment, SEVERAL_ORDERS};
 use serde_json::Value;
-use vocabulary::{is_plainly_paid, names_fulfilment};
+use vocabulary::{
+    MappedPaymentState, Topic, conventional_state, is_plainly_paid, mentions, names_fulfilment,
+};
 
 use super::template::template_for_time_offset;
 use super::{CompletedExampleRows, FILL_IN_MARKER, StepWrites, Target};
 use crate::infer::basis::Candidate;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::name_meanings;
-use crate::infer::orders::states::is_unpaid_order_status;
-use crate::infer::states::{MappedPaymentState, state_implied_by_name};
+
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
 
@@ -56,7 +55,8 @@ impl CompletedExampleRows<'_> {
     fn is_order_status(&self, column: &CatalogueColumn) -> bool {
         self.roles.column("status") == Some(&column.name)
             || (self.is_set_by_paying(column)
-                && name_meanings(&column.name).last() == Some(&Some(S::Status)))
+                && mentions(&column.name, &[Topic::Status])
+                && !column.is_time())
     }
 
     fn order_value(&self, column: &CatalogueColumn) -> Option<Value> {
@@ -67,7 +67,7 @@ impl CompletedExampleRows<'_> {
             column.kind(),
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
         );
-        if is_time && name_meanings(&column.name).contains(&Some(S::Updated)) {
+        if is_time && mentions(&column.name, &[Topic::Updated]) {
             return Some("{now}".into());
         }
         let value = self.value_written_on_completion(Order, column)?;
@@ -115,7 +115,7 @@ impl CompletedExampleRows<'_> {
             .rows
             .iter()
             .any(|(example, _)| example.operation.order_since == OrderSincePayment::MovedOn);
-        let is_about_payment = name_meanings(&column.name).contains(&Some(S::Payment));
+        let is_about_payment = mentions(&column.name, &[Topic::Payment]);
         if *counts.get(&status)? < SEVERAL_ORDERS
             || names_fulfilment(&status)
             || (has_moved_on && !is_about_payment)
@@ -183,11 +183,11 @@ fn declared_statuses(column: &CatalogueColumn) -> impl Iterator<Item = String> {
 
 fn may_follow_payment(column: &CatalogueColumn, status: &str) -> bool {
     let has_ended = matches!(
-        state_implied_by_name(status),
+        conventional_state(status),
         Some(MappedPaymentState::Failed | MappedPaymentState::Refunded)
     );
     !has_ended
-        && !is_unpaid_order_status(status)
+        && !vocabulary::UNPAID_ORDER.has(status)
         && column.default_value().as_deref() != Some(status)
 }
 

@@ -5,6 +5,7 @@
 //! and becomes [`FILL_IN_MARKER`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use vocabulary::{Topic, conventional_state, mentions, split_name_into_words};
 
 use rehearsal::changes::{
     ColumnChangeOnCompletion, InferredColumnChanges, is_version_counter_name,
@@ -20,16 +21,12 @@ use serde_json::{Map, Value};
 
 use super::{Example, FILL_IN_MARKER, sql};
 use crate::DiscoveredDatabase;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::{name_meanings, split_name_into_words};
-use crate::infer::states::state_implied_by_name;
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
 
-/// Words that occur in a service's fixed messages and URL paths, and that are missing from the lexicon used for table
-/// and column names.
-const COMMON_MESSAGE_WORDS: &str =
-    "a an the your was is has been not be could successfully funds thank you please again none v";
+/// The words of a service's fixed messages and URL paths, beside its statuses and the terms of payments.
+const COMMON_MESSAGE_WORDS: &str = "a an the your was is has been not be could successfully funds thank you please again none v \
+    api ok accepted approved insufficient invalid of to for by in on and or result data object";
 
 /// The deepest JSON document that is turned into a template.
 const MAX_JSON_DEPTH: usize = 8;
@@ -82,19 +79,17 @@ const ROLE_PLACEHOLDERS: &[(&str, PaymentOperationRowKind, &str)] = &[
 const CHARGE_PLACEHOLDERS: &str =
     "ref found_ref charge_id card_brand card_last4 amount_minor currency currency_lower order";
 
-/// Returns the meanings that are typical of the name of a column or JSON key with this placeholder's value.
-fn typical_senses(placeholder: &str) -> &'static [S] {
+/// Returns what the name of a column or JSON key with this placeholder's value is usually about.
+fn typical_topics(placeholder: &str) -> &'static [Topic] {
     match placeholder {
-        "{ref}" | "{found_ref}" | "{charge_id}" => {
-            &[S::Reference, S::Provider, S::ProviderId, S::ProviderRef]
-        }
-        "{order}" => &[S::Order, S::Basket],
-        "{payment}" => &[S::Payment, S::Movement],
-        "{amount}" | "{amount_minor}" => &[S::Amount, S::Total, S::Minor],
-        "{currency}" | "{currency_lower}" => &[S::Currency],
-        "{card_brand}" | "{card_last4}" => &[S::Card],
-        "{key}" => &[S::Key, S::Idempotency],
-        "{scope}" => &[S::Tenant],
+        "{ref}" | "{found_ref}" | "{charge_id}" => &[Topic::Provider],
+        "{order}" => &[Topic::Order],
+        "{payment}" => &[Topic::Payment],
+        "{amount}" | "{amount_minor}" => &[Topic::Amount],
+        "{currency}" | "{currency_lower}" => &[Topic::Currency],
+        "{card_brand}" | "{card_last4}" => &[Topic::Card],
+        "{key}" => &[Topic::Key],
+        "{scope}" => &[Topic::Owner],
         _ => &[],
     }
 }
@@ -146,7 +141,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             column.kind(),
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
         ) {
-            let is_expiry = name_meanings(&column.name).contains(&Some(S::Until));
+            let is_expiry = mentions(&column.name, &[Topic::Expiry]);
             let fallback = if is_expiry { FILL_IN_MARKER } else { "{now}" };
             return template_for_time_offset(samples).unwrap_or(fallback.into());
         }
@@ -305,9 +300,9 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         path: &[&str],
         samples: &[ExampleValue<'_>],
     ) -> Option<Value> {
-        let name = name_meanings(path.last()?);
-        let has = |sense| name.contains(&Some(sense));
-        let is_named_so = has(S::Reason) && !has(S::Type) || has(S::Code);
+        let name = path.last()?;
+        let has = |topic| mentions(name, &[topic]);
+        let is_named_so = has(Topic::Reason) && !has(Topic::Type) || has(Topic::Code);
         let is_code = |sample: &ExampleValue<'_>| {
             let text = sample.value.as_str();
             text.is_some_and(|text| !text.contains(' '))
@@ -315,7 +310,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         let is_providers = |sample: &ExampleValue<'_>| {
             let reason = sample.example.charge.get("reason");
             reason.map_or(is_named_so && is_code(sample), |reason| {
-                *reason == sample.value && !has(S::Status)
+                *reason == sample.value && !has(Topic::Status)
             })
         };
         (self.step == RehearsedRecoveryStep::Fail && samples.iter().all(is_providers))
@@ -344,12 +339,9 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
                     || (samples.len() >= 3 && is_word_from_code(text))
             }
             Value::Number(number) => {
-                let names_status = path.last().is_some_and(|name| {
-                    name_meanings(name)
-                        .iter()
-                        .flatten()
-                        .any(|sense| [S::Status, S::Code, S::ResponseCode].contains(sense))
-                });
+                let names_status = path
+                    .last()
+                    .is_some_and(|name| mentions(name, &[Topic::Status, Topic::Code]));
                 let is_status_code = names_status && number.as_u64().is_some_and(|code| code < 600);
                 let is_version = samples.len() >= 3
                     && path
@@ -370,7 +362,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         let ids = ["{ref}", "{found_ref}", "{payment}", "{order}", "{key}"];
         let mut facts = self.facts.iter().filter(|fact| {
             ids.contains(&fact.placeholder.as_str())
-                || (samples.len() >= 3 && typical_senses(&fact.placeholder).is_empty())
+                || (samples.len() >= 3 && typical_topics(&fact.placeholder).is_empty())
         });
         facts.find_map(|fact| {
             let around = |sample: &ExampleValue<'_>| {
@@ -445,11 +437,10 @@ impl PlaceholderSource {
     }
 
     fn matches_field_name(&self, name: &str) -> bool {
-        let mut meanings = name_meanings(name).into_iter().flatten();
         // A sample may well have one card only, and its brand must not become a constant.
         (self.owner == PlaceholderOrigin::Charge && self.column.starts_with("card_"))
             || split_name_into_words(name) == split_name_into_words(&self.column)
-            || meanings.any(|sense| typical_senses(&self.placeholder).contains(&sense))
+            || mentions(name, typical_topics(&self.placeholder))
     }
 }
 
@@ -596,11 +587,7 @@ pub(super) fn template_for_time_offset(samples: &[ExampleValue<'_>]) -> Option<V
 /// Returns the placeholder `{uuid}` if the field holds the UUID of an event or a request. Such an id differs in every
 /// example and does not come from the payment.
 fn new_uuid_placeholder(path: &[&str], samples: &[ExampleValue<'_>]) -> Option<Value> {
-    let name = name_meanings(path.last()?);
-    let is_own_id = name
-        .iter()
-        .flatten()
-        .any(|sense| [S::Event, S::RequestId].contains(sense));
+    let is_own_id = mentions(path.last()?, &[Topic::Event]);
     (is_own_id && samples.iter().all(|sample| is_uuid(&sample.value))).then(|| "{uuid}".into())
 }
 
@@ -633,21 +620,29 @@ pub(super) fn is_word_from_code(text: &str) -> bool {
 
 /// Whether the column name, or any JSON key in the path to a value, suggests personal data.
 fn is_personal_data_path(path: &[&str]) -> bool {
-    let personal = [S::Customer, S::Name, S::Card, S::Account, S::Tenant];
     let is_link = |name: &str| ["url", "location", "href"].contains(&name);
     path.iter()
         .filter(|name| !is_link(name) && split_name_into_words(name) != ["event", "name"])
-        .flat_map(|name| name_meanings(name))
-        .flatten()
-        .any(|sense| personal.contains(&sense))
+        .any(|name| mentions(name, &[Topic::Owner, Topic::Personal, Topic::Card]))
 }
 
 /// Whether a text has only payment terms and common words, as `payment.succeeded` or "Your card was declined." do.
 fn is_boilerplate_text(text: &str) -> bool {
     let is_known = |word: &String| {
         COMMON_MESSAGE_WORDS.split(' ').any(|common| common == word)
-            || state_implied_by_name(word).is_some()
-            || name_meanings(word).iter().all(Option::is_some)
+            || conventional_state(word).is_some()
+            || mentions(
+                word,
+                &[
+                    Topic::Payment,
+                    Topic::Order,
+                    Topic::Card,
+                    Topic::Reason,
+                    Topic::Event,
+                    Topic::Provider,
+                    Topic::Finished,
+                ],
+            )
     };
     text.len() <= 80
         && text

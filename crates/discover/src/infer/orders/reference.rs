@@ -1,72 +1,47 @@
-//! Finds the column by which a payment names its order, by values before names: the order is the row that the charge
-//! names, that costs what the payment paid, or that waits for a payment.
+//! Finds the column by which a payment names its order. An order is made for its payment, costs what the payment paid,
+//! and has one buyer. A table that may be the orders and is not proven stays open for a person.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::TimeDelta;
-use mapping::ColumnRoleSource;
+use mapping::{ColumnRoleSource, Relation};
 use payments::links::LinkedIdKind;
-use rehearsal::value::StoredTime;
+use vocabulary::{self as names, Topic};
 
-use super::SampledOrder;
-use super::states::{self, is_unpaid_order_status};
+use super::{SampledOrder, states};
 use crate::ask::Answers;
-use crate::infer::basis::Basis::{self, Answered, Guess, Proven};
+use crate::infer::basis::Basis::{Answered, Guess, Proven};
 use crate::infer::basis::Claim;
 use crate::infer::field::{self, ParentTable};
 use crate::infer::links::{self, field_holding};
-use crate::infer::names::identity::{self, is_same_word_or_plural};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::scoring::best_scoring_column;
-use crate::infer::names::{means_any, name_meanings, roles, split_name_into_words};
 use crate::infer::payments::Payments;
-use crate::infer::proposal::{ProposedDatabaseMapping, ProposedTableMapping};
-use crate::sample::catalogue::{CatalogueColumn, CatalogueForeignKey, ColumnTypeKind, Table};
-use crate::sample::place::Place;
+use crate::infer::proposal::{OpenTable, ProposedTableMapping};
+use crate::infer::records;
+use crate::sample::catalogue::{CatalogueColumn, CatalogueForeignKey, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Missing, Sample, Sampled};
 
 /// The maximum number of references that are tested.
-const MAX_CANDIDATES: usize = 24;
-
-/// The characters that may stand between a kind and an id, as in `sale,28`.
-const SEPARATORS: &str = ",:/-_#. ";
+const MAX_REFERENCES: usize = 24;
 
 /// The number of payments from which equal amounts or shared values count.
 const MIN_PAYMENTS: usize = 3;
 
-/// A way from the payments to a table that may hold their orders.
-pub(crate) struct Reference<'t> {
-    pub parent: ParentTable<'t>,
-    /// Whether a constraint or a name suggests it.
-    pub is_named: bool,
-}
-
-/// How well a reference fits the rows, from worst to best.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
-    /// The rows exist, and the column is named after their table.
-    Named,
-    /// Some of the rows have a status such as `awaiting_payment`.
-    AwaitsPayment,
-    SameAmount,
-    /// The charges name the rows in this field.
-    InCharges(String),
-}
-
-/// The claim of `order_id`, and the reference that it rests on.
+/// The claim of `order_id` with the reference that it rests on, and the tables that only a person can judge.
+#[derive(Default)]
 pub(crate) struct OrderReference {
-    claim: Claim,
+    claim: Option<Claim>,
     link: Option<CatalogueForeignKey>,
+    pub open: Vec<OpenTable>,
 }
 
 impl OrderReference {
     /// A reference that no constraint declares becomes the first foreign key of the payments' table.
-    pub fn apply(self, payments: &mut Payments, answers: &Answers) {
-        if let Some(link) = self.link {
-            refer_first(&mut payments.table, &mut payments.mapping, link);
+    pub fn apply(&self, payments: &mut Payments, answers: &Answers) {
+        if let Some(link) = &self.link {
+            refer_first(&mut payments.table, &mut payments.mapping, link.clone());
         }
-        payments.accept([self.claim], answers);
+        payments.accept(self.claim.clone(), answers);
     }
 }
 
@@ -88,152 +63,137 @@ pub(crate) fn refer_first(
     table.links.insert(0, link);
 }
 
-pub(crate) fn choose(
-    sample: &Sample,
-    payments: &Payments,
-    proposal: &ProposedDatabaseMapping,
-) -> Sampled<Option<OrderReference>> {
+/// What the rows say about a reference, from worst to best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    None,
+    /// The rows could be orders, and as well something that many buy.
+    Possible,
+    /// Only conventional names speak for it.
+    Named,
+    Shown,
+    /// The charges name the rows too.
+    InCharges,
+}
+
+pub(crate) fn choose(sample: &Sample, payments: &Payments) -> Sampled<OrderReference> {
     let mapping = &payments.mapping;
-    let mut chosen = None;
-    if !identity::is_order_table(&payments.table) {
-        chosen = choose_table(sample, payments, proposal)?;
-    }
-    let basis = chosen
-        .as_ref()
-        .map(|chosen| chosen.claim.basis)
-        .or(mapping.basis_of("order_id"));
-    if basis == Some(Answered)
-        || (basis == Some(Proven) && (chosen.is_some() || !is_never_set(payments)))
-    {
-        return Ok(chosen);
-    }
-    let in_document =
-        order_number_in_documents(&payments.places, payments.rows.len(), is_order_number_name);
-    let without_table = in_document
-        .map(|sql| Claim::proven("order_id", ColumnRoleSource::Sql(sql)))
-        .or_else(|| column_named_by_charges(payments));
-    Ok(match without_table {
-        Some(claim) if chosen.is_none() || claim.evidence.is_none() => {
-            Some(OrderReference { claim, link: None })
+    let is_answered = mapping.basis_of("order_id") == Some(Answered);
+    let mut parents = in_catalogue(&sample.tables, &payments.table);
+    if is_answered {
+        if super::parent(sample, payments).is_some() {
+            return Ok(OrderReference::default());
         }
-        Some(_) | None => chosen,
+        parents.retain(|parent| mapping.column("order_id") == Some(&parent.column.name));
+    } else if names::ORDERS.has_table(&payments.table.name) {
+        return Ok(OrderReference::default());
+    } else {
+        parents.extend(by_values(sample, payments)?);
+    }
+    parents.truncate(MAX_REFERENCES);
+    let fits = Missing::gather(parents.iter().map(|parent| test(sample, payments, parent)))?;
+    let mut tested: Vec<(Fit, &ParentTable<'_>)> = fits.into_iter().zip(&parents).collect();
+    tested.retain(|(fit, _)| *fit != Fit::None);
+    // A charge may name the cart although the payment has an order too.
+    tested.sort_by_key(|(fit, parent)| {
+        let is_order = *fit >= Fit::Shown && names::ORDERS.has_table(&parent.table.name);
+        std::cmp::Reverse((is_order, *fit))
+    });
+    if let Some((fit, parent)) = tested.first().filter(|(fit, _)| *fit >= Fit::Named) {
+        let basis = if *fit == Fit::Named { Guess } else { Proven };
+        return Ok(OrderReference {
+            claim: Some(Claim::new("order_id", parent.column.source(), basis)),
+            link: Some(parent.as_foreign_key()),
+            open: Vec::new(),
+        });
+    }
+    let is_open = |column: &str| {
+        tested
+            .iter()
+            .any(|(_, parent)| parent.column.name == column)
+    };
+    let open = tested.iter().map(|(_, parent)| OpenTable {
+        name: parent.table.written.clone(),
+        relation: Relation::Orders,
+        evidence: format!("the payments refer to it by {}", parent.column.name),
+    });
+    Ok(OrderReference {
+        claim: named_by_charges(payments, is_open).or_else(|| in_documents(payments)),
+        link: None,
+        open: open.collect(),
     })
 }
 
-/// Whether the column that is named like the order's is empty in every sampled row.
-fn is_never_set(payments: &Payments) -> bool {
-    let column = payments.mapping.column("order_id");
-    column.is_some_and(|column| row::distinct_texts(&payments.rows, column).is_empty())
-}
-
-fn choose_table(
-    sample: &Sample,
-    payments: &Payments,
-    proposal: &ProposedDatabaseMapping,
-) -> Sampled<Option<OrderReference>> {
-    let mapping = &payments.mapping;
-    let basis = mapping.basis_of("order_id");
-    let sure = basis
-        .is_some_and(|basis| basis != Guess)
-        .then(|| mapping.column("order_id"));
-    let declared = sure.and(super::parent(sample, payments));
-    // A charge may name the cart although the payment has an order too.
-    let is_settled = declared.as_ref().is_some_and(|parent| {
-        basis == Some(Answered)
-            || payments.pairs.is_empty()
-            || (identity::is_order_table(parent.table) && has_named_state(parent.table))
-    });
-    if is_settled {
-        return Ok(None);
+fn test(sample: &Sample, payments: &Payments, parent: &ParentTable<'_>) -> Sampled<Fit> {
+    let (table, rows) = (&payments.table, &payments.rows);
+    let is_declared = table
+        .referenced_column(parent.column, parent.table)
+        .is_some();
+    let is_named = names::ORDERS.has_table(&parent.table.name)
+        || (is_declared && names::ORDER_ID.has(&parent.column.name));
+    let is_buyer = payments.mapping.column("customer_id") == Some(&parent.column.name);
+    if is_buyer || records::holds_requests(parent.table) {
+        return Ok(Fit::None);
     }
-    let mut references = all_references(sample, payments, proposal)?;
-    if basis == Some(Answered) || payments.pairs.is_empty() {
-        references.retain(|reference| {
-            sure.is_none_or(|column| column == Some(&reference.parent.column.name))
-        });
-    }
-    let fits = Missing::gather(
-        references
-            .iter()
-            .map(|reference| test(sample, payments, reference)),
-    )?;
-    let mut best: Option<(Fit, &ParentTable<'_>)> = None;
-    for (fit, Reference { parent, .. }) in fits.into_iter().zip(&references) {
-        let is_allowed =
-            sure.is_none_or(|column| declared.is_none() && column == Some(&parent.column.name));
-        let Some(fit) = fit.filter(|fit| is_allowed || matches!(fit, Fit::InCharges(_))) else {
-            continue;
-        };
-        if best
-            .as_ref()
-            .is_none_or(|(best, _)| fit > *best && !matches!(best, Fit::InCharges(_)))
-        {
-            best = Some((fit, parent));
-        }
-    }
-    Ok(best.map(|(fit, parent)| claim(&fit, parent, basis)))
-}
-
-fn claim(fit: &Fit, parent: &ParentTable<'_>, before: Option<Basis>) -> OrderReference {
-    let basis = if *fit == Fit::Named {
-        before.unwrap_or(Guess)
-    } else {
-        Proven
-    };
-    let mut claim = Claim::new(
-        "order_id",
-        ColumnRoleSource::One(parent.column.name.clone()),
-        basis,
-    );
-    if let Fit::InCharges(field) = fit {
-        let table = &parent.table.written;
-        claim = claim.because(format!(
-            "The orders are in {table}, because the charges name its rows in {field}."
-        ));
-    }
-    OrderReference {
-        claim,
-        link: Some(parent.as_foreign_key()),
-    }
-}
-
-fn test(sample: &Sample, payments: &Payments, reference: &Reference<'_>) -> Sampled<Option<Fit>> {
-    let parent = &reference.parent;
-    let parents = parent.parents_of(sample, &payments.rows)?;
-    let with_key = payments
-        .rows
+    let parents = parent.parents_of(sample, rows)?;
+    let with_key = rows
         .iter()
         .filter(|row| parent.key_in(row).is_some())
         .count();
     let found = parents.iter().flatten().count();
-    if found == 0 || found * 10 < with_key * 9 {
-        return Ok(None);
+    if (found == 0 && !rows.is_empty()) || found * 10 < with_key * 9 {
+        return Ok(Fit::None);
     }
+    let is_paid = payments.are_in(sample, &["succeeded"])?;
     let amounts = payments.values(sample, "amount")?;
-    let same = parents
-        .iter()
-        .zip(&amounts)
-        .filter(|(row, amount)| has_amount(parent.table, **row, amount.as_deref()));
-    let has_same_amount = with_key >= MIN_PAYMENTS && same.count() * 5 >= with_key * 4;
-    if let Some(field) = field_naming_parents(payments, parent, &parents)
-        && (has_same_amount || is_made_for_payment(sample, payments, parent, &parents)?)
-    {
-        return Ok(Some(Fit::InCharges(field)));
-    }
-    if !may_be_orders(parent.table) {
-        return Ok(None);
-    }
-    let status = best_scoring_column(&roles::STATUS_COLUMN_RULES, parent.table, &[]);
-    let mut statuses = parents
-        .iter()
-        .filter_map(|row| row::column_text((*row)?, &status?.0.name));
-    Ok(if has_same_amount {
-        Some(Fit::SameAmount)
-    } else if statuses.any(|status| is_unpaid_order_status(&status)) {
-        Some(Fit::AwaitsPayment)
+    let same = parents.iter().zip(&amounts);
+    let same = same.filter(|(row, amount)| has_amount(parent.table, **row, amount.as_deref()));
+    let has_same_amount = found >= MIN_PAYMENTS && same.count() * 5 >= found * 4;
+    let is_in_charges = is_named_by_charges(payments, parent, &parents);
+    let shown = if is_in_charges {
+        Fit::InCharges
     } else {
-        let is_guess = payments.mapping.column("order_id") == Some(&parent.column.name);
-        (reference.is_named && is_guess).then_some(Fit::Named)
+        Fit::Shown
+    };
+    if is_named {
+        let is_shown = is_declared || has_same_amount || is_in_charges;
+        return Ok(if is_shown { shown } else { Fit::Named });
+    }
+    // A product is paid again and again, and a ledger's row exists only once the payment is paid.
+    let keys: BTreeSet<_> = rows.iter().filter_map(|row| parent.key_in(row)).collect();
+    let mut unpaid = parents
+        .iter()
+        .zip(&is_paid)
+        .filter(|(_, is_paid)| !**is_paid)
+        .peekable();
+    let comes_later = unpaid.peek().is_some() && unpaid.all(|(row, _)| row.is_none());
+    if keys.len() * 2 <= with_key || comes_later || !(is_declared || has_same_amount) {
+        return Ok(Fit::None);
+    }
+    let orders = parents.iter().zip(&is_paid).filter_map(|(row, is_paid)| {
+        Some(SampledOrder {
+            row: (*row)?,
+            paid: is_paid.then_some(0.0),
+        })
+    });
+    let orders: Vec<SampledOrder<'_>> = orders.collect();
+    let follows = states::following_column(parent.table, &orders).is_some();
+    let has_state = follows || states::has_conventional_state(parent.table);
+    let is_fresh = follows || is_made_for_payment(sample, payments, parent, &parents)?;
+    let is_owner = names::mentions(&parent.table.name, &[Topic::Owner, Topic::Card]);
+    if is_fresh
+        && (has_same_amount || (is_in_charges && has_state && !is_owner))
+        && !has_several_buyers(sample, payments, parent)?
+    {
+        return Ok(shown);
+    }
+    let waits = states::has_unpaid_status(parent.table, &orders);
+    let is_possible =
+        has_same_amount || (!is_owner && (waits || (has_state && (is_fresh || is_in_charges))));
+    Ok(if is_possible {
+        Fit::Possible
+    } else {
+        Fit::None
     })
 }
 
@@ -242,99 +202,83 @@ fn has_amount(table: &Table, row: Option<&Row>, amount: Option<&str>) -> bool {
     let (Some(row), Some(Ok(amount))) = (row, amount.map(str::parse::<f64>)) else {
         return false;
     };
-    let columns = table.columns.iter().filter(|column| column.is_number());
-    let mut totals = columns.filter_map(|column| Some((column, row.get(&column.name)?.as_f64()?)));
-    totals.any(|(column, total)| {
+    let mut totals = table
+        .number_columns()
+        .filter_map(|column| row.get(&column.name)?.as_f64());
+    totals.any(|total| {
         [1.0, 100.0, 0.01]
             .iter()
             .any(|factor| (total - amount * factor).abs() < 0.001)
-            && is_amount_column(table, column)
     })
 }
 
-/// Returns the field in which each charge names its payment's parent, unless that is the buyer or a product.
-fn field_naming_parents(
+fn is_named_by_charges(
     payments: &Payments,
     parent: &ParentTable<'_>,
     parents: &[Option<&Row>],
-) -> Option<String> {
-    let is_buyer = payments.mapping.column("customer_id") == Some(&parent.column.name)
-        || matches!(
-            name_meanings(&parent.table.name).last(),
-            Some(Some(S::Customer | S::Tenant | S::Account))
-        );
-    if is_buyer {
-        return None;
-    }
+) -> bool {
     let columns = parent.table.columns.iter();
-    let mut names = columns.filter(|column| {
-        *column == parent.target || identity::may_be_row_identifier(parent.table, column)
-    });
-    names.find_map(|column| {
-        let values: Vec<Option<String>> = parents
+    let mut ids = columns
+        .filter(|column| *column == parent.target || links::may_identify_row(parent.table, column));
+    ids.any(|column| {
+        let values = parents
             .iter()
-            .map(|row| row::column_text((*row)?, &column.name))
-            .collect();
+            .map(|row| row::column_text((*row)?, &column.name));
+        let values: Vec<Option<String>> = values.collect();
         let field = field_holding(payments, &values, |name| {
             links::may_name(LinkedIdKind::Order, name, payments, &values)
-        })?;
-        (field.values * 2 > field.matches).then_some(field.name)
+        });
+        field.is_some_and(|field| field.values * 2 > field.matches)
     })
 }
 
-/// Charges name buyers and products too. An order is made shortly before its payment and has a state, or has a column
-/// that changes with the payment.
+/// Whether most rows were made within a day before their payment.
 fn is_made_for_payment(
     sample: &Sample,
     payments: &Payments,
     parent: &ParentTable<'_>,
     parents: &[Option<&Row>],
 ) -> Sampled<bool> {
-    let made = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, parent.table, &[]);
-    let new = payments.pairs.iter().filter(|pair| {
-        let charged = pair.charge.created_at;
-        let row = parents.get(pair.row).copied().flatten();
-        let time = made
-            .zip(row)
-            .and_then(|((column, _), row)| row.get(&column.name));
-        let time = time
-            .zip(charged)
-            .and_then(|(time, charged)| StoredTime::parse_from_json_value(time, charged));
-        time.zip(charged)
-            .is_some_and(|(time, charged)| charged - time.at < TimeDelta::days(1))
+    let Some(made) = parent.table.created_column() else {
+        return Ok(false);
+    };
+    let begun = payments.values(sample, "created_at")?;
+    let fresh = parents.iter().zip(&begun).filter(|(row, begun)| {
+        let made = row.and_then(|row| row::column_text(row, &made.name));
+        let times =
+            row::time(made.as_deref(), sample.now).zip(row::time(begun.as_deref(), sample.now));
+        times.is_some_and(|(made, begun)| (begun - made).abs() < TimeDelta::days(1))
     });
-    let is_new = new.count() * 2 > payments.pairs.iter().count();
-    if (is_new && has_named_state(parent.table))
-        || states::order_is_paid_condition(parent.table).is_some()
-    {
-        return Ok(true);
-    }
-    let rows = parents.iter().zip(payments.are_in(sample, &["succeeded"])?);
-    let orders: Vec<SampledOrder<'_>> = rows
-        .filter_map(|(row, is_paid)| {
-            Some(SampledOrder {
-                row: (*row)?,
-                payments: 1,
-                paid: is_paid.then_some(0.0),
-            })
-        })
-        .collect();
-    Ok(states::following_column(parent.table, &orders).is_some())
+    Ok(fresh.count() * 2 > parents.iter().flatten().count())
 }
 
-fn has_named_state(table: &Table) -> bool {
-    best_scoring_column(&roles::STATUS_COLUMN_RULES, table, &[]).is_some()
-        || states::order_is_paid_condition(table).is_some()
+/// Whether different people have paid for one row.
+fn has_several_buyers(
+    sample: &Sample,
+    payments: &Payments,
+    parent: &ParentTable<'_>,
+) -> Sampled<bool> {
+    let customers = payments.values(sample, "customer_id")?;
+    let mut buyers: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
+    for (position, (row, customer)) in payments.rows.iter().zip(customers).enumerate() {
+        let pair = payments.pairs.of_row(position);
+        let buyer = customer.or_else(|| pair?.charge.details.email.clone());
+        if let Some(key) = parent.key_in(row) {
+            buyers.entry(key).or_default().extend(buyer);
+        }
+    }
+    Ok(buyers.values().any(|buyers| buyers.len() > 1))
 }
 
 /// Returns a column without a table that the charges repeat as their order. A value is taken for an order if the
-/// charge's field is called so, or if several attempts share it and hardly two paid charges do.
-fn column_named_by_charges(payments: &Payments) -> Option<Claim> {
+/// charge's field is called so, or if several attempts share it and no two paid charges do.
+fn named_by_charges(payments: &Payments, is_open: impl Fn(&str) -> bool) -> Option<Claim> {
     let mut places = payments.places.iter().filter(|place| {
         let role = payments.mapping.field_mapped_to_column(&place.column.name);
         place.is_column()
             && role.is_none_or(|role| role == "order_id")
-            && identity::may_be_row_identifier(&payments.table, &place.column)
+            && !is_open(&place.column.name)
+            && links::may_identify_row(&payments.table, &place.column)
     });
     places.find_map(|place| {
         let values: Vec<Option<String>> = row::texts(&payments.rows, &place.column.name).collect();
@@ -346,288 +290,101 @@ fn column_named_by_charges(payments: &Payments) -> Option<Claim> {
             .paid()
             .filter_map(|pair| place.text(pair.row))
             .collect();
-        let is_paid_once = paid.iter().collect::<BTreeSet<_>>().len() * 10 >= paid.len() * 9;
+        let is_paid_once = paid.iter().collect::<BTreeSet<_>>().len() == paid.len();
         let has_retries = place.distinct_texts().len() < place.values.len();
-        (means_any(&field.name, &[S::Order, S::Basket]) || (is_paid_once && has_retries)).then(
-            || {
-                let evidence = format!(
-                    "The order is {}, because the charges have it in {}.",
-                    place.name(),
-                    field.name
-                );
-                Claim::proven("order_id", place.source()).because(evidence)
-            },
-        )
+        let evidence = format!(
+            "The order is {}, because the charges have it in {}.",
+            place.name(),
+            field.name
+        );
+        (names::ORDER_ID.has(links::last_key(&field.name)) || (is_paid_once && has_retries))
+            .then(|| Claim::proven("order_id", place.source()).because(evidence))
     })
 }
 
-/// Whether a name is like `order_id`, `orderNumber` or `order`.
-pub(crate) fn is_order_number_name(name: &str) -> bool {
-    let name = name_meanings(name);
-    name.contains(&Some(S::Order))
-        && name.iter().all(|sense| {
-            matches!(
-                sense,
-                Some(S::Order | S::Id | S::Code | S::Reference | S::Tenant)
-            )
-        })
-}
-
-/// Returns the SQL of a key that is named like an order's number, and that nearly all of `rows` rows have.
-pub(crate) fn order_number_in_documents(
-    places: &[Place],
-    rows: usize,
-    is_named: impl Fn(&str) -> bool,
-) -> Option<String> {
-    let mut keys = places
+/// Guesses a key of a document that is named like the order's id, and that nearly every payment has.
+fn in_documents(payments: &Payments) -> Option<Claim> {
+    let mut keys = payments
+        .places
         .iter()
         .filter(|place| !place.is_column() && place.is_always_readable);
     let place = keys.find(|place| {
-        place.values.len() * 10 >= rows * 9
-            && is_named(place.name())
+        names::ORDER_ID.has(place.name())
+            && place.values.len() * 10 >= payments.rows.len() * 9
             && place.distinct_texts().len() * 2 > place.values.len()
     })?;
-    Some(place.sql())
+    (!payments.mapping.has("order_id"))
+        .then(|| Claim::new("order_id", ColumnRoleSource::Sql(place.sql()), Guess))
 }
 
-fn is_amount_column(table: &Table, column: &CatalogueColumn) -> bool {
-    column.is_number()
-        && !table.is_foreign_key_column(column)
-        && table.primary_key_column() != Some(column)
-        && !means_any(&column.name, &[S::Id])
-}
-
-pub(crate) fn amount_columns(table: &Table) -> impl Iterator<Item = &CatalogueColumn> {
-    table
-        .columns
-        .iter()
-        .filter(|column| is_amount_column(table, column))
-}
-
-/// A product or a plan costs the same too, and a ledger's or a refund's row follows the payment.
-fn may_be_orders(table: &Table) -> bool {
-    let others = [
-        S::Plan,
-        S::Price,
-        S::Customer,
-        S::Tenant,
-        S::Refund,
-        S::Item,
-        S::Log,
-        S::Account,
-    ];
-    let last = name_meanings(&table.name).pop().flatten();
-    !last.is_some_and(|sense| others.contains(&sense))
-}
-
-/// Returns the likely references, and then the foreign keys whose names speak against an order.
-pub(crate) fn in_catalogue<'t>(
-    tables: &'t [Table],
-    table: &'t Table,
-    mapping: &ProposedTableMapping,
-    rows: &[Row],
-) -> Vec<Reference<'t>> {
-    let mut all = candidates(tables, table, mapping, rows);
-    all.truncate(MAX_CANDIDATES);
-    for parent in field::parent_tables(table, tables) {
-        if all.iter().all(|known| known.parent.column != parent.column) {
-            all.push(Reference {
-                parent,
-                is_named: false,
-            });
+/// Returns the foreign keys, and the references from a conventional column to a conventional table of orders.
+pub(crate) fn in_catalogue<'t>(tables: &'t [Table], table: &'t Table) -> Vec<ParentTable<'t>> {
+    let mut parents = field::parent_tables(table, tables);
+    for column in table.columns_named(names::ORDER_ID, CatalogueColumn::may_be_id) {
+        if table.is_foreign_key_column(column) {
+            continue;
+        }
+        let orders = tables
+            .iter()
+            .filter(|other| names::ORDERS.has_table(&other.name));
+        for other in orders.filter(|other| other.written != table.written) {
+            parents.extend(references(table, column, other));
         }
     }
-    all
+    parents
 }
 
-/// Adds the tables whose keys are the values of a column that the charges repeat.
-fn all_references<'t>(
-    sample: &'t Sample,
-    payments: &'t Payments,
-    proposal: &ProposedDatabaseMapping,
-) -> Sampled<Vec<Reference<'t>>> {
+/// Returns the tables whose keys are the values of a column that the charges repeat, or that is named like an order's id.
+fn by_values<'t>(sample: &'t Sample, payments: &'t Payments) -> Sampled<Vec<ParentTable<'t>>> {
     let table = &payments.table;
-    let mut all = in_catalogue(&sample.tables, table, &payments.mapping, &payments.rows);
+    let mut found = Vec::new();
     for column in &table.columns {
         let values: Vec<Option<String>> = row::texts(&payments.rows, &column.name).collect();
-        if is_free(table, &payments.mapping, column)
-            && !table.is_foreign_key_column(column)
-            && field_holding(payments, &values, |_| true).is_some()
-        {
-            all.extend(references_by_values(sample, payments, column)?);
+        let is_likely = match payments.mapping.field_mapped_to_column(&column.name) {
+            Some(role) => role == "order_id",
+            None => field_holding(payments, &values, |_| true).is_some(),
+        };
+        if !is_likely || table.is_foreign_key_column(column) || table.holds_provider_ids(column) {
+            continue;
         }
-    }
-    let mapped = [
-        proposal.idempotency_table_if_separate(),
-        proposal.outbox.as_ref(),
-    ];
-    all.retain(|reference| {
-        mapped
+        let values: BTreeSet<String> = values.into_iter().flatten().collect();
+        let others = sample
+            .tables
             .iter()
-            .flatten()
-            .all(|mapping| mapping.from != reference.parent.table.written)
-    });
-    Ok(all)
-}
-
-fn references_by_values<'t>(
-    sample: &'t Sample,
-    payments: &'t Payments,
-    column: &'t CatalogueColumn,
-) -> Sampled<Vec<Reference<'t>>> {
-    let values = row::distinct_texts(&payments.rows, &column.name);
-    let others = sample.tables.iter().filter(|other| {
-        other.written != payments.table.written && !other.refers_to(&payments.table)
-    });
-    let mut found = Vec::new();
-    for (other, rows) in others
-        .clone()
-        .zip(Missing::gather(others.map(|other| sample.glance(other)))?)
-    {
-        let unique = other
-            .indexes
-            .iter()
-            .filter(|index| index.unique && index.columns.len() == 1);
-        for target in unique.filter_map(|index| other.column(index.columns.first()?.as_deref()?)) {
-            let keys = row::distinct_texts(rows, &target.name);
-            if target.kind() == column.kind() && keys.intersection(&values).count() >= MIN_PAYMENTS
-            {
-                let parent = ParentTable {
-                    column,
-                    table: other,
-                    target,
-                    scope: Vec::new(),
-                    prefix: None,
-                };
-                found.push(Reference {
-                    parent,
-                    is_named: false,
-                });
+            .filter(|other| other.written != table.written && !other.refers_to(table));
+        let parents: Vec<ParentTable<'t>> = others
+            .flat_map(|other| references(table, column, other))
+            .collect();
+        let glances = Missing::gather(parents.iter().map(|parent| sample.glance(parent.table)))?;
+        for (parent, rows) in parents.into_iter().zip(glances) {
+            let keys = row::distinct_texts(rows, &parent.target.name);
+            if keys.intersection(&values).count() >= MIN_PAYMENTS {
+                found.push(parent);
             }
         }
     }
-    found.truncate(MAX_CANDIDATES);
     Ok(found)
 }
 
-fn is_free(table: &Table, mapping: &ProposedTableMapping, column: &CatalogueColumn) -> bool {
-    let role = mapping.field_mapped_to_column(&column.name);
-    !table.holds_provider_ids(column) && matches!(role, None | Some("order_id" | "provider_ref"))
-}
-
-/// Returns the references that constraints, names or the shape of a table suggest, the likeliest first.
-pub(crate) fn candidates<'t>(
-    tables: &'t [Table],
-    table: &'t Table,
-    mapping: &ProposedTableMapping,
-    rows: &[Row],
-) -> Vec<Reference<'t>> {
-    let declared = field::parent_tables(table, tables).into_iter();
-    let mut all: Vec<Reference<'t>> = declared
-        .filter(|parent| may_be_orders(parent.table) && is_free(table, mapping, parent.column))
-        .map(|parent| Reference {
-            parent,
-            is_named: true,
-        })
-        .collect();
-    let columns = table.columns.iter();
-    let columns: Vec<_> = columns
-        .filter(|column| is_free(table, mapping, column) && !table.is_foreign_key_column(column))
-        .map(|column| (column, common_prefix(column, rows)))
-        .collect();
-    for other in tables
-        .iter()
-        .filter(|other| other.written != table.written && may_be_orders(other))
-    {
-        let last = split_name_into_words(&other.name).pop().unwrap_or_default();
-        let looks_like_orders = best_scoring_column(&roles::STATUS_COLUMN_RULES, other, &[])
-            .is_some()
-            && amount_columns(other).next().is_some()
-            && !other.refers_to(table);
-        for (column, prefix) in &columns {
-            let words = split_name_into_words(&format!(
-                "{} {}",
-                column.name,
-                prefix.as_deref().unwrap_or_default()
-            ));
-            let is_named = words.iter().any(|word| is_same_word_or_plural(word, &last));
-            let is_id = || {
-                prefix.is_some()
-                    || means_any(&column.name, &[S::Id, S::Reference, S::Code, S::Order])
-            };
-            if is_named || (looks_like_orders && is_id()) {
-                let parents = references(table, column, prefix.as_deref(), other);
-                all.extend(parents.map(|parent| Reference { parent, is_named }));
-            }
-        }
-    }
-    all.sort_by_key(|Reference { parent, is_named }| {
-        let is_guess = mapping.column("order_id") == Some(&parent.column.name);
-        (
-            !is_named,
-            !is_guess,
-            !identity::is_order_table(parent.table),
-            parent.table.name.len(),
-        )
-    });
-    all
-}
-
-/// The ways in which a column may refer to a table: to its key or its code, as it is or after a prefix.
+/// The ways in which a column may refer to a table without a constraint: to any unique column of its type.
 pub(crate) fn references<'t>(
     table: &'t Table,
     column: &'t CatalogueColumn,
-    prefix: Option<&str>,
     other: &'t Table,
 ) -> impl Iterator<Item = ParentTable<'t>> {
-    let targets = other.primary_key_column().into_iter();
-    let targets = targets.chain(identity::find_order_code_column(other));
-    targets.flat_map(move |target| {
-        let whole = (target.kind() == column.kind()).then_some(None);
-        let inside = prefix
-            .or((column.kind() == ColumnTypeKind::Text && whole.is_none()).then_some(""))
-            .map(|prefix| Some(prefix.to_owned()));
-        let scope: Vec<_> = other
+    let targets = other.columns.iter().filter(move |target| {
+        target.kind() == column.kind()
+            && (other.is_unique(target) || other.primary_key_column() == Some(target))
+    });
+    targets.map(move |target| {
+        let scope = other
             .key_scope()
-            .filter_map(|theirs| Some((table.column(&theirs.name)?, theirs)))
-            .collect();
-        whole
-            .into_iter()
-            .chain(inside)
-            .map(move |prefix| ParentTable {
-                column,
-                table: other,
-                target,
-                scope: scope.clone(),
-                prefix,
-            })
+            .filter_map(|theirs| Some((table.column(&theirs.name)?, theirs)));
+        ParentTable {
+            column,
+            table: other,
+            target,
+            scope: scope.collect(),
+        }
     })
-}
-
-/// Returns the letters and the separator with which most values of a text column begin, such as `sale,`.
-pub(crate) fn common_prefix(column: &CatalogueColumn, rows: &[Row]) -> Option<String> {
-    let prefix = |text: &str| {
-        let is_letter = |c: char| c.is_ascii_alphabetic() || SEPARATORS.contains(c);
-        let head = text.get(..text.find(|c| !is_letter(c)).unwrap_or(text.len()))?;
-        Some(
-            head.get(..=head.rfind(|c| SEPARATORS.contains(c))?)?
-                .to_owned(),
-        )
-    };
-    let texts = rows
-        .iter()
-        .filter_map(|row| row::column_text(row, &column.name));
-    let all: Vec<Option<String>> = texts.map(|text| prefix(&text)).collect();
-    let count = |prefix: &String| {
-        all.iter()
-            .flatten()
-            .filter(|other| *other == prefix)
-            .count()
-    };
-    let usual = all
-        .iter()
-        .flatten()
-        .take(20)
-        .max_by_key(|prefix| count(prefix))?;
-    (column.kind() == ColumnTypeKind::Text && count(usual) * 2 > all.len()).then(|| usual.clone())
 }

@@ -3,98 +3,124 @@
 use std::collections::BTreeMap;
 
 use mapping::ColumnRoleSource;
+use vocabulary::{self as names, MappedPaymentState, conventional_state};
 
 use super::SampledOrder;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::scoring::{best_scoring_column, candidate_columns};
-use crate::infer::names::{name_meanings, roles, split_name_into_words};
+use crate::infer::basis::{Basis, Claim};
+use crate::infer::conventional::mark_condition;
 use crate::infer::payments::pairs::MAX_KINDS;
-use crate::infer::states::{MappedPaymentState, classify_status_values, state_implied_by_name};
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::row;
 
-/// An unrecognised order status counts as paid only if its paid orders outnumber its unpaid ones by more than this
-/// factor.
+/// An unfamiliar status counts as paid only if its paid orders outnumber its unpaid ones by more than this factor.
 const MIN_PAID_TO_UNPAID_RATIO: usize = 20;
 
-/// An order status with an unfamiliar name is treated as paid only if it has at least this many orders with a paid
-/// payment, or half of all such orders.
+/// An unfamiliar status counts as paid only if it has this many orders with a paid payment, or half of all such orders.
 const MIN_PAID_ORDER_COUNT: usize = 5;
 
-pub(crate) struct OrderStates {
-    pub status: Option<CatalogueColumn>,
-    pub paid: Option<ColumnRoleSource>,
-}
-
-pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> OrderStates {
-    let named =
-        best_scoring_column(&roles::STATUS_COLUMN_RULES, table, &[]).map(|(column, _)| column);
-    // An order's own status may follow the warehouse, whatever became of its payment.
-    let of_payment = table.columns.iter().find(|column| {
-        name_meanings(&column.name) == [Some(S::Payment), Some(S::Status)]
-            && !paid_statuses(count_orders(column, orders)).is_empty()
-    });
-    let status = match named {
-        _ if of_payment.is_some() => of_payment,
-        Some(named) if has_paid_statuses(named, orders) => Some(named),
-        Some(_) | None => following_column(table, orders).or(named),
+/// Claims `status` and `paid`.
+pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> Vec<Claim> {
+    let paid_orders = orders.iter().filter(|order| order.paid.is_some());
+    let basis = if paid_orders.clone().next().is_some() {
+        Basis::Proven
+    } else {
+        Basis::Guess
     };
-    let counts = status.map(|status| count_orders(status, orders));
-    let paid = paid_statuses(counts.unwrap_or_default());
-    OrderStates {
-        status: status.cloned(),
-        paid: order_is_paid_condition(table)
-            .or((!paid.is_empty()).then_some(ColumnRoleSource::Many(paid))),
+    let named = table.columns_named(names::STATUS, CatalogueColumn::may_be_status);
+    let is_telling = |column: &&CatalogueColumn| {
+        let counts = count_orders(column, orders);
+        let paid = paid_statuses(&counts);
+        // A status that every order has says nothing, unless it is the word for that.
+        paid.iter().any(|word| names::is_plainly_paid(word))
+            || (1..counts.len()).contains(&paid.len())
+    };
+    let status = named.iter().copied().find(is_telling);
+    let status = status
+        .or_else(|| following_column(table, orders))
+        .or(named.first().copied());
+    let mut claims =
+        Vec::from_iter(status.map(|status| Claim::new("status", status.source(), basis)));
+    let mark = paid_mark(table).filter(|mark| {
+        let marked = paid_orders
+            .clone()
+            .filter(|order| row::is_marked(order.row, &mark.name));
+        marked.count() * 2 >= paid_orders.clone().count()
+    });
+    let paid = status
+        .map(|status| paid_statuses(&count_orders(status, orders)))
+        .unwrap_or_default();
+    if let Some(mark) = mark {
+        claims.push(Claim::new(
+            "paid",
+            ColumnRoleSource::Where(mark_condition(mark)),
+            basis,
+        ));
+    } else if !paid.is_empty() {
+        claims.push(Claim::new("paid", ColumnRoleSource::Many(paid), basis));
     }
+    claims
 }
 
-/// Whether some statuses count as paid, and others do not. A status that every order has says nothing.
-fn has_paid_statuses(column: &CatalogueColumn, orders: &[SampledOrder<'_>]) -> bool {
-    let counts = count_orders(column, orders);
-    let all = counts.len();
-    (1..all).contains(&paid_statuses(counts).len())
+/// An order is completed when it has been delivered, so only a mark that says "paid" counts.
+fn paid_mark(table: &Table) -> Option<&CatalogueColumn> {
+    let mut marks = table
+        .columns_named(names::PAID_MARK, CatalogueColumn::may_be_mark)
+        .into_iter();
+    marks.find(|mark| mark.name.to_lowercase().contains("paid"))
 }
 
-/// Returns the column whose values tell the orders with a paid payment from the others. Those that are named like a
-/// status come first.
+pub(crate) fn has_conventional_state(table: &Table) -> bool {
+    table.status_column().is_some() || paid_mark(table).is_some()
+}
+
+/// Whether some of the orders have a status such as `awaiting_payment`.
+pub(crate) fn has_unpaid_status(table: &Table, orders: &[SampledOrder<'_>]) -> bool {
+    let counts = table
+        .status_column()
+        .map(|status| count_orders(status, orders));
+    counts
+        .unwrap_or_default()
+        .keys()
+        .any(|word| names::UNPAID_ORDER.has(word))
+}
+
+/// Returns the column whose values best tell the orders with a paid payment from the others.
 pub(crate) fn following_column<'t>(
     table: &'t Table,
     orders: &[SampledOrder<'_>],
 ) -> Option<&'t CatalogueColumn> {
     let paid = orders.iter().filter(|order| order.paid.is_some()).count();
     let fewer = paid.min(orders.len() - paid);
-    let named = candidate_columns(&roles::STATUS_COLUMN_RULES, table);
     let mut following = Vec::new();
     for column in &table.columns {
-        let is_named = named.contains(&column.name);
-        let may_be_status = matches!(
-            column.kind(),
-            ColumnTypeKind::Text | ColumnTypeKind::Enum | ColumnTypeKind::Whole
-        ) && !table.is_foreign_key_column(column)
-            && (is_named || (fewer > 1 && name_meanings(&column.name).iter().all(Option::is_none)));
-        if !may_be_status {
+        if !column.may_be_status() || table.is_foreign_key_column(column) {
             continue;
         }
+        let is_named = names::STATUS.has(&column.name);
         let counts = count_orders(column, orders);
         let counted: usize = counts.values().map(|count| count.paid + count.unpaid).sum();
         let mixed: usize = counts
             .values()
             .map(|count| count.paid.min(count.unpaid))
             .sum();
-        let has_few_values = counts.len() <= MAX_KINDS && (is_named || counts.len() * 3 <= counted);
-        if fewer > 0 && counted == orders.len() && has_few_values && mixed * 4 <= fewer {
-            following.push((!is_named, mixed, column));
+        let is_enough = if is_named {
+            fewer > 0
+        } else {
+            fewer > 1 && counts.len() * 3 <= counted
+        };
+        if is_enough && counted == orders.len() && counts.len() <= MAX_KINDS && mixed * 4 <= fewer {
+            following.push(((!is_named, mixed), column));
         }
     }
-    let best = following
+    following
         .into_iter()
-        .min_by_key(|(is_unnamed, mixed, _)| (*is_unnamed, *mixed));
-    best.map(|(.., column)| column)
+        .min_by_key(|(rank, _)| *rank)
+        .map(|(_, column)| column)
 }
 
 /// How many orders with one status have a paid payment, and how many have none.
 #[derive(Default)]
-struct PaidAndUnpaidOrderCount {
+struct OrderCount {
     paid: usize,
     unpaid: usize,
 }
@@ -102,11 +128,9 @@ struct PaidAndUnpaidOrderCount {
 fn count_orders(
     status: &CatalogueColumn,
     orders: &[SampledOrder<'_>],
-) -> BTreeMap<String, PaidAndUnpaidOrderCount> {
+) -> BTreeMap<String, OrderCount> {
     let declared = status.known_values().into_iter();
-    let mut counts: BTreeMap<_, _> = declared
-        .map(|word| (word, PaidAndUnpaidOrderCount::default()))
-        .collect();
+    let mut counts: BTreeMap<_, _> = declared.map(|word| (word, OrderCount::default())).collect();
     for order in orders {
         if let Some(word) = order.row.get(&status.name).and_then(row::text) {
             let count = counts.entry(word).or_default();
@@ -117,88 +141,23 @@ fn count_orders(
     counts
 }
 
-fn paid_statuses(counts: BTreeMap<String, PaidAndUnpaidOrderCount>) -> Vec<String> {
-    let words: Vec<String> = counts.keys().cloned().collect();
+fn paid_statuses(counts: &BTreeMap<String, OrderCount>) -> Vec<String> {
     // A few stuck orders have paid payments too, and they may be the only ones with their status.
     let all_paid: usize = counts.values().map(|count| count.paid).sum();
     let least = MIN_PAID_ORDER_COUNT.min(all_paid.div_ceil(2)).max(2);
-    let mut paid = Vec::new();
-    for ((word, count), state) in counts.into_iter().zip(classify_status_values(&words)) {
-        let is_paid = match state {
+    let paid = counts
+        .iter()
+        .filter(|(word, count)| match conventional_state(word) {
             Some(MappedPaymentState::Succeeded) => count.paid >= count.unpaid,
             Some(MappedPaymentState::Refunded) => true,
             // An order has its first status before it is paid, even if most keep it until they are shipped.
             Some(MappedPaymentState::Created | MappedPaymentState::Failed) => false,
-            _ if word.eq_ignore_ascii_case("pending") || is_unpaid_order_status(&word) => false,
+            _ if names::UNPAID_ORDER.has(word) => false,
+            None if names::names_fulfilment(word) => count.paid >= count.unpaid,
             Some(MappedPaymentState::Open | MappedPaymentState::Unknown) | None => {
                 count.paid >= least
                     && count.paid > count.unpaid.saturating_mul(MIN_PAID_TO_UNPAID_RATIO)
             }
-        };
-        if is_paid {
-            paid.push(word);
-        }
-    }
-    paid
-}
-
-/// Whether the name of an order status, such as `cart` or `awaiting_payment`, says that the order is not paid. Orders
-/// with such a status and a paid payment are stuck, even if the status has no other orders.
-pub(crate) fn is_unpaid_order_status(status: &str) -> bool {
-    let parts = split_name_into_words(status);
-    let has = |names: &[&str]| parts.iter().any(|part| names.contains(&part.as_str()));
-    has(&["unpaid", "cart", "basket", "draft"])
-        || (has(&["payment"]) && has(&["pending", "awaiting", "waiting", "arranging"]))
-}
-
-/// Returns the SQL condition that an order is paid, from a column such as `paid` or `paid_at`.
-pub(crate) fn order_is_paid_condition(table: &Table) -> Option<ColumnRoleSource> {
-    let says_paid = |column: &&CatalogueColumn| {
-        let mut name = split_name_into_words(&column.name);
-        name.retain(|word| word != "is" && name_meanings(word) != [Some(S::At)]);
-        let is_about_money = name
-            .iter()
-            .any(|word| ["paid", "bezahlt", "pagado", "paye"].contains(&word.as_str()));
-        name.len() == 1
-            && is_about_money
-            && state_implied_by_name(&column.name) == Some(MappedPaymentState::Succeeded)
-    };
-    table.columns.iter().filter(says_paid).find_map(|column| {
-        let is_time = column.is_time() && !column.required;
-        if column.kind() == ColumnTypeKind::Bool {
-            Some(ColumnRoleSource::Where(column.written.clone()))
-        } else {
-            is_time.then(|| ColumnRoleSource::Where(format!("{} IS NOT NULL", column.written)))
-        }
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn single_stuck_order_does_not_classify_status_as_paid() {
-        let counts = [("verschickt", 30), ("reserviert", 1)].map(|(status, paid)| {
-            (
-                status.to_owned(),
-                PaidAndUnpaidOrderCount { paid, unpaid: 0 },
-            )
         });
-        assert_eq!(paid_statuses(counts.into()), ["verschickt"]);
-    }
-
-    #[test]
-    fn waiting_for_payment_is_unpaid_and_waiting_for_shipment_is_not() {
-        let statuses = [
-            "PENDING_PAYMENT",
-            "cart",
-            "awaiting_shipment",
-            "payment_received",
-        ];
-        assert_eq!(
-            statuses.map(is_unpaid_order_status),
-            [true, true, false, false]
-        );
-    }
+    paid.map(|(word, _)| word.clone()).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use vocabulary as names;
 
 use chrono::TimeDelta;
 use mapping::ColumnRoleSource;
@@ -12,21 +13,20 @@ use rehearsal::value::StoredTime;
 use super::Payments;
 use super::pairs::Pair;
 use crate::infer::basis::{Basis, Claim};
-use crate::infer::field;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::scoring::score_candidate_column;
-use crate::infer::names::{means_any, name_meanings, roles, split_name_into_words};
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+
+use crate::sample::catalogue::Table;
 use crate::sample::place::Place;
 
 /// This many paid charges in one currency prove that a table without a currency has no other.
 const CHARGES_PROVING_ONE_CURRENCY: usize = 20;
 
+const MIN_CONTRADICTING_CHARGES: usize = 3;
+
 /// A row is made within this time of its charge, whatever its time zone.
 const NEAR_THE_CHARGE: TimeDelta = TimeDelta::hours(36);
 
 pub(crate) fn claims(payments: &Payments) -> Vec<Claim> {
-    let mut claims = Vec::from_iter(card_digits(payments));
+    let mut claims = Vec::new();
     if payments.pairs.is_empty() {
         return claims;
     }
@@ -65,11 +65,11 @@ impl<'p> AmountFit<'p> {
         // What was asked for is in unpaid rows too, and what was captured is not.
         fits.sort_by_cached_key(|fit| {
             let place = fit.place;
-            let name = score_candidate_column(&roles::AMOUNT_COLUMN_RULES, table, &place.column);
+            let name = names::AMOUNT.position(place.name());
             (
                 place.path.len(),
                 Reverse(fit.matches()),
-                Reverse(name),
+                name.is_none(),
                 place.name().len(),
             )
         });
@@ -122,6 +122,30 @@ impl<'p> AmountFit<'p> {
     }
 }
 
+/// Returns the roles whose conventional columns agree with none of the charges, such as an amount that is net of fees.
+pub(crate) fn contradicted(payments: &Payments) -> Vec<&'static str> {
+    let pairs: Vec<&Pair> = payments.pairs.iter().collect();
+    let guessed = |role| named_place(payments, role).filter(|_| payments.mapping.is_guess(role));
+    let mut roles = Vec::new();
+    let amount = guessed("amount").map(|place| AmountFit::of(place, &pairs));
+    if amount.is_some_and(|fit| fit.matches() == 0 && fit.of_charged >= MIN_CONTRADICTING_CHARGES) {
+        roles.extend(["amount", "amount_unit"]);
+    }
+    let differs = |place: &Place| {
+        pairs.iter().all(|pair| {
+            place.text(pair.row).is_some_and(|code| {
+                !code
+                    .trim()
+                    .eq_ignore_ascii_case(&pair.charge.money.currency)
+            })
+        })
+    };
+    if pairs.len() >= MIN_CONTRADICTING_CHARGES && guessed("currency").is_some_and(differs) {
+        roles.push("currency");
+    }
+    roles
+}
+
 fn amount(payments: &Payments) -> Vec<Claim> {
     let pairs: Vec<&Pair> = payments.pairs.iter().collect();
     let named = named_place(payments, "amount").map(|place| AmountFit::of(place, &pairs));
@@ -140,6 +164,9 @@ fn amount(payments: &Payments) -> Vec<Claim> {
     let Some(fit) = best.or(named).filter(|fit| fit.matches() > 0) else {
         return Vec::new();
     };
+    if !fit.is_proven() && !is_answered {
+        return Vec::new();
+    }
     let place = fit.place;
     let source = if place.is_column() {
         place.source()
@@ -209,8 +236,8 @@ fn creation_time(payments: &Payments) -> Option<Claim> {
         if !column.is_time()
             || !is_always_set(place, payments)
             || role.is_some_and(|role| role != "created_at")
-            || means_any(&column.name, &[S::Updated, S::Until])
-            || field::is_lock(&payments.table, column)
+            || names::LOCKED_AT.has(&column.name)
+            || names::EXPIRES_AT.has(&column.name)
         {
             continue;
         }
@@ -225,17 +252,14 @@ fn creation_time(payments: &Payments) -> Option<Claim> {
         offsets.sort_unstable();
         let median = offsets.get(offsets.len() / 2).copied();
         if let Some(median) = median.filter(|median| median.abs() < NEAR_THE_CHARGE) {
-            let is_named =
-                role.is_some() && name_meanings(&column.name).iter().any(Option::is_some);
-            near.push((!is_named, median, place));
+            near.push((role.is_none(), median, place));
         }
     }
     let (.., place) = near
         .into_iter()
         .min_by_key(|(is_unnamed, median, _)| (*is_unnamed, *median))?;
     let is_expression = mapping.has("created_at") && mapping.column("created_at").is_none();
-    let is_sure_but_far = !mapping.is_unsettled("created_at") && payments.pairs.iter().count() < 5;
-    (!is_expression && !is_sure_but_far).then(|| Claim::proven("created_at", place.source()))
+    (!is_expression).then(|| Claim::proven("created_at", place.source()))
 }
 
 /// The field that names the account of every charge, if any was found on a connected account.
@@ -249,33 +273,6 @@ fn account(payments: &Payments) -> Option<Claim> {
         })
     })?;
     Some(Claim::proven("provider_account", field.source.clone()))
-}
-
-/// The card's last four digits, by the name of a column or of a key.
-fn card_digits(payments: &Payments) -> Option<Claim> {
-    let mut columns = payments.table.columns.iter();
-    if let Some(column) = columns.find(|column| is_card_last4_name(&column.name)) {
-        return Some(Claim::proven("card_last4", card_last4_source(column)));
-    }
-    let mut places = payments.places.iter();
-    let place =
-        places.find(|place| place.is_always_readable && is_card_last4_name(place.name()))?;
-    Some(Claim::proven("card_last4", place.source()))
-}
-
-fn is_card_last4_name(name: &str) -> bool {
-    let name = split_name_into_words(name).concat();
-    let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
-    has(&["last4", "lastfour", "lastdigits"]) && !has(&["ssn", "phone", "iban", "account", "tax"])
-}
-
-/// An integer column is padded, because a number loses its leading zeros.
-fn card_last4_source(column: &CatalogueColumn) -> ColumnRoleSource {
-    if column.kind() == ColumnTypeKind::Whole {
-        ColumnRoleSource::Sql(format!("lpad({}::text, 4, '0')", column.written))
-    } else {
-        ColumnRoleSource::One(column.name.clone())
-    }
 }
 
 fn named_place<'p>(payments: &'p Payments, role: &str) -> Option<&'p Place> {

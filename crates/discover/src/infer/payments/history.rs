@@ -21,7 +21,17 @@ pub(crate) struct History {
 impl History {
     pub fn test(sample: &Sample, payments: &Payments) -> Sampled<Self> {
         let is_paid = payments.are_in(sample, RECORDED_STATES)?;
-        Ok(Self::new(&payments.pairs, &is_paid))
+        let history = Self::new(&payments.pairs, &is_paid);
+        // Either of two rival statuses has recorded the history.
+        let recorded = if payments.has_rival_statuses {
+            history.settled
+        } else {
+            history.recorded
+        };
+        Ok(Self {
+            recorded,
+            ..history
+        })
     }
 
     /// `is_paid` says for each row whether the mapping calls it paid.
@@ -42,6 +52,11 @@ impl History {
 
     pub fn is_recorded(self) -> bool {
         self.recorded * 2 > self.settled
+    }
+
+    /// What has no conventional name has to explain nearly all of it.
+    pub fn is_clearly_recorded(self) -> bool {
+        self.recorded > 0 && self.recorded * 5 >= self.settled * 4
     }
 
     pub fn describe_failure(self, payments: &Payments) -> String {

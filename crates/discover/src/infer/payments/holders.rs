@@ -7,7 +7,7 @@ use payments::evidence::ObservedCharge;
 use payments::ids::ProviderRef;
 
 use super::ids::MIN_ID_LENGTH;
-use super::marks::is_log;
+
 use crate::sample::catalogue::Table;
 use crate::sample::place::Place;
 use crate::sample::{Missing, Sample, Sampled};
@@ -27,7 +27,7 @@ pub(crate) fn find(
         by_id.extend(ids.map(|id| (id.as_str(), &charge.provider_ref)));
     }
     let tables = sample.tables.iter();
-    let others = tables.filter(|table| !is_log(table) && !mapping.reads_table(&table.name));
+    let others = tables.filter(|table| !table.is_log() && !mapping.reads_table(&table.name));
     let held = others.map(|table| Ok((table.written.clone(), held_by(sample, table, &by_id)?)));
     let mut held: ChargesByTable = Missing::gather(held)?.into_iter().collect();
     held.retain(|_, charges| !charges.is_empty());

@@ -4,18 +4,15 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use vocabulary::{self as names, Topic, mentions};
 
 use mapping::ColumnRoleSource;
 
-use super::{Payments, named_table};
+use super::Payments;
 use crate::infer::basis::{Basis, Claim};
+use crate::infer::conventional;
 use crate::infer::field::{self, ForeignKeyJoin};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::scoring::{best_scoring_column, score_candidate_column};
-use crate::infer::names::{means_any, roles};
-use crate::sample::catalogue::{
-    CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table, quote_sql_literal,
-};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table};
 use crate::sample::charges::{ChargeRequest, Charges, SampledCharge};
 use crate::sample::place::Place;
 use crate::sample::row::Row;
@@ -236,6 +233,7 @@ pub(crate) fn stripe_id_columns(table: &Table, rows: &[Row]) -> Vec<StripeIdColu
         .map(|ids| StripeIdColumn {
             is_whole_value: ids.is_whole_column(),
             are_checkouts: ids.holds_only_checkouts(),
+
             name: ids.place.column.name,
         })
         .collect()
@@ -243,10 +241,11 @@ pub(crate) fn stripe_id_columns(table: &Table, rows: &[Row]) -> Vec<StripeIdColu
 
 /// Returns the catalogue in which the tables that their names recommend say where they hold Stripe's ids.
 pub(crate) fn note_in_likely_tables(sample: &Sample) -> Sampled<Vec<Table>> {
-    let likely = named_table::likely_payment_table_names(&sample.tables, MAX_SEARCHED_TABLES);
+    let mut likely = conventional::likely_payment_tables(&sample.tables);
+    likely.truncate(MAX_SEARCHED_TABLES);
     Missing::gather(sample.tables.iter().map(|table| {
         let mut table = table.clone();
-        if likely.contains(&table.written) {
+        if likely.contains(&&table) {
             table.stripe_ids = stripe_id_columns(&table, sample.newest_rows(&table)?);
         }
         Ok(table)
@@ -264,16 +263,15 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<StoredIds> {
     let (table, mapping) = (&payments.table, &payments.mapping);
     let mut places = IdPlace::among(&payments.places, &sample.charges);
     let named = mapping.column("provider_ref");
+    // A service may give its own rows ids that look like Stripe's.
+    let is_own =
+        |ids: &IdPlace| ids.is_whole_column() && mapping.column("id") == Some(ids.place.name());
+    if places.iter().any(|ids| !is_own(ids)) || named.is_some() {
+        places.retain(|ids| !ids.is_stripes() || !is_own(ids));
+    }
     if places.first().is_some_and(IdPlace::is_stripes) {
-        // Ids that only look like Stripe's may have lost to a column that is named like the provider's.
-        if named.is_some_and(|name| table.stripe_ids.iter().all(|ids| ids.name != name)) {
-            return Ok(StoredIds::default());
-        }
-        let basis = mapping.basis_of("provider_ref").unwrap_or(Basis::Proven);
-        let source = with_fallbacks(&places);
         return Ok(StoredIds {
-            claim: source
-                .map(|source| Claim::new("provider_ref", source, basis.min(Basis::Proven))),
+            claim: with_fallbacks(&places).map(|source| Claim::proven("provider_ref", source)),
             are_stripes: true,
         });
     }
@@ -294,7 +292,7 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<StoredIds> {
         .values(sample, "provider_ref")?
         .iter()
         .any(Option::is_some);
-    if has_values && !mapping.is_guess("provider_ref") {
+    if has_values {
         return Ok(StoredIds::default());
     }
     find_in_children(sample, table)
@@ -346,16 +344,15 @@ fn combine(places: &[&IdPlace], cast: &str) -> Option<ColumnRoleSource> {
 /// Asks the provider about the columns whose names suggest its ids. Names cannot decide between them, because an
 /// `external_id` may be ours or the provider's.
 fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Vec<IdPlace>> {
-    let weight = |column: &CatalogueColumn| {
-        score_candidate_column(&roles::PROVIDER_REF_COLUMN_RULES, &payments.table, column)
-    };
     let mut places: Vec<&Place> = payments.places.iter().collect();
-    places.retain(|place| {
-        place.is_column()
-            && weight(&place.column).is_some()
-            && may_hold_ids(payments, &place.column)
+    places.retain(|place| place.is_column() && may_hold_ids(payments, &place.column));
+    places.sort_by_key(|place| {
+        let name = place.name();
+        (
+            !names::PROVIDER_REF.has(name),
+            !mentions(name, &[Topic::Provider, Topic::Payment]),
+        )
     });
-    places.sort_by_key(|place| Reverse(weight(&place.column)));
     let is_paid = payments.are_in(sample, &["succeeded"])?;
     let mut known = Vec::new();
     for place in places.into_iter().take(MAX_ASKED_COLUMNS) {
@@ -386,18 +383,24 @@ fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Ve
     Ok(known)
 }
 
+/// Only what is called an id is sent to the provider.
 fn may_hold_ids(payments: &Payments, column: &CatalogueColumn) -> bool {
-    let has = |any: &[S]| means_any(&column.name, any);
-    let is_ours = column.kind() == ColumnTypeKind::Whole && !has(&[S::Provider, S::Movement]);
+    let has = |topics: &[Topic]| mentions(&column.name, topics);
     match payments.mapping.field_mapped_to_column(&column.name) {
         // A service may store the provider's id as its own.
-        Some("id") => column.kind() == ColumnTypeKind::Text,
+        Some("id") => column.is_text(),
         Some(role) => role == "provider_ref",
         None => {
-            has(&[S::Id, S::Reference, S::ProviderRef, S::ProviderId])
-                && !has(&[S::Customer, S::Account, S::Method, S::Card, S::Refund])
-                && !has(&[S::Event, S::Idempotency, S::Tenant, S::Subscription])
-                && !is_ours
+            column.may_be_id()
+                && has(&[Topic::Id])
+                && !has(&[
+                    Topic::Owner,
+                    Topic::Card,
+                    Topic::Refund,
+                    Topic::Log,
+                    Topic::Key,
+                ])
+                && (!column.is_whole() || has(&[Topic::Provider, Topic::Payment]))
                 && !payments.table.is_foreign_key_column(column)
         }
     }
@@ -408,20 +411,19 @@ fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
     let children = sample.tables.iter().filter_map(|child| {
         let mut parents = field::parent_tables(child, &sample.tables).into_iter();
         let parent = parents.find(|parent| parent.table.written == table.written)?;
-        let has_other_job = means_any(&child.name, &[S::Outbox, S::Idempotency]);
+        let has_other_job =
+            names::OUTBOX.has_table(&child.name) || crate::infer::records::holds_requests(child);
         (!has_other_job).then(|| (child, parent.foreign_key_join()))
     });
     for (child, hop) in children.take(MAX_SEARCHED_TABLES) {
         let rows = sample.newest_rows(child)?;
         let mut places = IdPlace::all(child, rows, &sample.charges);
-        // A table of refunds names the charges of a few payments, but never a checkout. One of credits may do that.
-        if means_any(&child.name, &[S::Refund]) {
+        // A table of refunds names the charges of a few payments, but never a checkout.
+        if mentions(&child.name, &[Topic::Refund]) {
             places.retain(IdPlace::holds_only_checkouts);
         }
-        let entry = places
-            .first()
-            .and_then(|best| entry_condition(child, rows, best, &sample.charges));
-        if let Some(sql) = newest_id_sql(child, &hop, &places, entry) {
+
+        if let Some(sql) = newest_id_sql(child, &hop, &places) {
             return Ok(StoredIds {
                 claim: Some(Claim::new(
                     "provider_ref",
@@ -435,42 +437,8 @@ fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
     Ok(StoredIds::default())
 }
 
-/// In a table of keys and values, returns the condition on the row `c` that selects the entry with the charges' ids.
-fn entry_condition(
-    child: &Table,
-    rows: &[Row],
-    ids: &IdPlace,
-    charges: &Charges,
-) -> Option<String> {
-    let has_listed_id = |position: &usize| {
-        let id = ids.place.text(*position);
-        id.is_some_and(|id| charges.listed_charge(&id).is_some())
-    };
-    let with_ids: Vec<usize> = (0..rows.len()).filter(has_listed_id).collect();
-    let keys = Place::all(child, rows);
-    let mut keys = keys.iter().filter(|key| {
-        key.is_column()
-            && key.column.kind() == ColumnTypeKind::Text
-            && key.column != ids.place.column
-    });
-    keys.find_map(|key| {
-        let name = key.text(*with_ids.first()?)?;
-        let is_named = |position: &usize| key.text(*position).as_ref() == Some(&name);
-        // Other entries have values in the same place.
-        let is_entry = with_ids.len() > 1
-            && with_ids.iter().all(is_named)
-            && !ids.place.values.keys().all(is_named);
-        is_entry.then(|| format!("c.{} = {}", key.column.written, quote_sql_literal(&name)))
-    })
-}
-
 /// Returns the subquery for the id in a payment's newest child row that has one.
-fn newest_id_sql(
-    child: &Table,
-    hop: &ForeignKeyJoin,
-    places: &[IdPlace],
-    entry: Option<String>,
-) -> Option<String> {
+fn newest_id_sql(child: &Table, hop: &ForeignKeyJoin, places: &[IdPlace]) -> Option<String> {
     let best = places.first()?;
     let id = if let ColumnRoleSource::Sql(sql) = with_fallbacks(places)? {
         sql
@@ -480,11 +448,10 @@ fn newest_id_sql(
     let has_id = if best.is_stripes() {
         looks_like_provider_id_sql(&format!("({id})"))
     } else {
-        let entry = entry.map(|condition| format!("{condition} AND "));
-        format!("{}({id})::text <> ''", entry.unwrap_or_default())
+        format!("({id})::text <> ''")
     };
-    let newest = best_scoring_column(&roles::CREATED_AT_COLUMN_RULES, child, &[])
-        .map(|(column, _)| column)
+    let newest = child
+        .created_column()
         .or(child.primary_key_column())
         .map(|column| format!(" ORDER BY c.{} DESC", column.written))
         .unwrap_or_default();

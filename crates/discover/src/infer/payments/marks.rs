@@ -1,20 +1,21 @@
-//! Finds what shows that a payment is paid, in a table that has neither a status nor a flag that says so.
+//! Finds what shows that a payment is paid, in a table without a status.
 //!
-//! The mark may be a column that is filled in later, or a row of a ledger. The provider's charges decide.
+//! The mark may be a flag, a column that is filled in later, or a row of a ledger. The provider's charges decide.
 
 use std::cmp::Reverse;
+use vocabulary::{self as names, Topic, mentions};
 
 use mapping::ColumnRoleSource;
 
 use super::Payments;
 use super::pairs::Pair;
+use super::status::calls_unpaid_rows_paid;
 use crate::infer::basis::{Basis, Candidate, Claim};
+use crate::infer::conventional::mark_condition;
 use crate::infer::field;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::{identity, means_any};
-use crate::infer::orders::reference::{amount_columns, common_prefix};
+use crate::infer::links::may_identify_row;
 use crate::infer::proposal::ProposedTableMapping;
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
+use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Missing, Sample, Sampled};
 
@@ -35,9 +36,17 @@ pub struct PaidMark {
     condition: String,
     /// Whether each sampled payment has the mark.
     rows: Vec<bool>,
-    /// Whether only a person may choose it. Any optional column can fit a few rows by chance, and a log has the events of
-    /// stuck payments too.
-    needs_answer: bool,
+    standing: Standing,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Standing {
+    /// It has a conventional name, such as `paid_at`.
+    Named,
+    Possible,
+    /// Only a person may choose it. Any optional column can fit a few rows by chance, and a log has the events of stuck
+    /// payments too.
+    NeedsAnswer,
 }
 
 impl PaidMark {
@@ -46,7 +55,7 @@ impl PaidMark {
             label,
             condition,
             rows: Vec::new(),
-            needs_answer: false,
+            standing: Standing::Possible,
         }
     }
 
@@ -131,7 +140,11 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<Vec<PaidMark
     for (ledger, entries) in ledgers.into_iter().zip(entries) {
         let mark = mark_in_ledger(table, &payments.rows, ledger, entries);
         marks.extend(mark.map(|mark| PaidMark {
-            needs_answer: is_log(ledger),
+            standing: if ledger.is_log() {
+                Standing::NeedsAnswer
+            } else {
+                Standing::Possible
+            },
             ..mark
         }));
     }
@@ -142,16 +155,60 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<Vec<PaidMark
         Ok(PaidMark { rows, ..mark })
     }))?;
     let unpaid: Vec<&Pair> = payments.pairs.unpaid().collect();
-    marks.retain(|mark| {
-        (mark.count() > 0 || mark.condition == EVERY_ROW) && mark.count_among(&unpaid) == 0
+    marks.retain(|mark| match mark.standing {
+        Standing::Named => !calls_unpaid_rows_paid(&payments.pairs, &mark.rows),
+        Standing::Possible | Standing::NeedsAnswer => {
+            (mark.count() > 0 || mark.condition == EVERY_ROW) && mark.count_among(&unpaid) == 0
+        }
     });
     Ok(marks)
+}
+
+/// Claims a conventional mark, with the flags and times for the other ends of a payment.
+fn named_claims(payments: &Payments, charged: &[&Pair]) -> Option<Vec<Claim>> {
+    let mut named = payments
+        .marks
+        .iter()
+        .filter(|mark| mark.standing == Standing::Named);
+    let mark = named.find(|mark| charged.is_empty() || mark.count_among(charged) > 0)?;
+    let mut mapping = payments.mapping.clone();
+    let mut claims = Vec::new();
+    for (state, names) in [
+        ("refunded", names::REFUNDED_MARK),
+        ("failed", names::FAILED_MARK),
+    ] {
+        if let Some(column) = payments
+            .table
+            .column_named(names, CatalogueColumn::may_be_mark)
+        {
+            let claim = Claim::new(
+                state,
+                ColumnRoleSource::Where(mark_condition(column)),
+                Basis::Guess,
+            );
+            mapping.accept(claim.clone());
+            claims.push(claim);
+        }
+    }
+    let basis = if charged.is_empty() {
+        Basis::Guess
+    } else {
+        Basis::Proven
+    };
+    claims.extend(mark.claims(&mapping, basis));
+    Some(claims)
 }
 
 /// Claims the mark that most charged payments have.
 pub(crate) fn claims(payments: &Payments) -> Vec<Claim> {
     let pairs = &payments.pairs;
     let charged: Vec<&Pair> = pairs.iter().filter(|pair| !pair.is_unpaid()).collect();
+    if payments.has_rival_statuses {
+        return Vec::new();
+    }
+    if let Some(claims) = named_claims(payments, &charged) {
+        return claims;
+    }
     let has_unpaid = pairs.unpaid().next().is_some();
     let all_have_ids = pairs.rows_without_id().next().is_none();
     let fitting = payments
@@ -161,7 +218,9 @@ pub(crate) fn claims(payments: &Payments) -> Vec<Claim> {
     // A stuck payment is charged and lacks the mark, so one that every row has is the last choice.
     let best = fitting
         .clone()
-        .filter(|mark| !mark.needs_answer && (mark.condition != EVERY_ROW || all_have_ids))
+        .filter(|mark| {
+            mark.standing != Standing::NeedsAnswer && (mark.condition != EVERY_ROW || all_have_ids)
+        })
         .min_by_key(|mark| {
             (
                 mark.count() == mark.rows.len(),
@@ -190,45 +249,38 @@ pub(crate) fn claims(payments: &Payments) -> Vec<Claim> {
 }
 
 fn mark_in_column(table: &Table, column: &CatalogueColumn) -> Option<PaidMark> {
-    let says_done = means_any(&column.name, &[S::Processed, S::Received]);
-    let is_later_time =
-        column.is_time() && !means_any(&column.name, &[S::Created, S::Updated, S::Until]);
+    let name = &column.name;
     if table.holds_provider_ids(column) {
         return Some(PaidMark::new(
-            format!("{} is set", column.name),
+            format!("{name} is set"),
             format!("{} <> ''", column.written),
         ));
     }
-    let mark = if column.kind() == ColumnTypeKind::Bool {
-        PaidMark::new(format!("{} is true", column.name), column.written.clone())
-    } else if !column.required && (says_done || is_later_time) {
-        PaidMark::new(
-            format!("{} is set", column.name),
-            format!("{} IS NOT NULL", column.written),
-        )
-    } else {
+    if !column.may_be_mark() || names::CREATED_AT.has(name) || names::UPDATED_AT.has(name) {
         return None;
-    };
+    }
+    let label = format!(
+        "{name} is {}",
+        if column.is_time() { "set" } else { "true" }
+    );
     Some(PaidMark {
-        needs_answer: !says_done,
-        ..mark
+        standing: if names::PAID_MARK.has(name) {
+            Standing::Named
+        } else {
+            Standing::NeedsAnswer
+        },
+        ..PaidMark::new(label, mark_condition(column))
     })
-}
-
-/// Whether a table is named like a log of messages or events.
-pub(crate) fn is_log(table: &Table) -> bool {
-    means_any(&table.name, &[S::Webhook, S::Outbox, S::Inbox])
-        || (means_any(&table.name, &[S::Event, S::Log]) && amount_columns(table).next().is_none())
 }
 
 fn may_be_ledger(other: &Table, payments: &Table) -> bool {
     other.written != payments.written
         && !payments.refers_to(other)
-        && !other.name.to_lowercase().contains("refund")
-        && (other.refers_to(payments) || amount_columns(other).next().is_some())
+        && !mentions(&other.name, &[Topic::Refund])
+        && (other.refers_to(payments) || other.number_columns().next().is_some())
 }
 
-/// Finds the column in which a table names payments: by a foreign key, by an id, or in a text such as `payment:12`.
+/// Finds the column in which a table names payments: by a foreign key, or by an id that is no row number.
 fn mark_in_ledger(
     table: &Table,
     payments: &[Row],
@@ -251,44 +303,23 @@ fn mark_in_ledger(
     let ids = table
         .columns
         .iter()
-        .filter(|id| table.holds_provider_ids(id) || identity::may_be_row_identifier(table, id));
+        .filter(|id| table.holds_provider_ids(id) || may_identify_row(table, id));
     for id in ids {
         let values = row::distinct_texts(payments, &id.name);
         if values.len() * 2 <= row::texts(payments, &id.name).flatten().count() {
             continue;
         }
-        for column in ledger
-            .columns
-            .iter()
-            .filter(|column| !ledger.is_foreign_key_column(column))
-        {
-            let texts = row::distinct_texts(entries, &column.name);
-            let is_named_after = |prefix: &str| {
-                let rests = texts.iter().filter_map(|text| text.strip_prefix(prefix));
-                rests.filter(|rest| values.contains(*rest)).count() >= MIN_CHARGED_ROWS
-            };
-            // Row numbers of different tables overlap.
-            let is_telling = id.kind() != ColumnTypeKind::Whole
-                || means_any(&column.name, &[S::Payment, S::Reference]);
-            if is_telling && is_named_after("") {
-                if column.kind() == id.kind() {
-                    return Some(mark(column, &id.written));
-                }
-                if column.kind() == ColumnTypeKind::Text {
-                    return Some(mark(column, &id.text_sql()));
-                }
-            }
-            let Some(head) = common_prefix(column, entries) else {
-                continue;
-            };
-            // In `stripe:pi_3N…` the id has a prefix of its own.
-            let mut prefixes = (1..=head.len()).filter_map(|length| head.get(..length));
-            if let Some(prefix) = prefixes.find(|prefix| is_named_after(prefix)) {
-                return Some(mark(
-                    column,
-                    &format!("{} || {}", quote_sql_literal(prefix), id.text_sql()),
-                ));
-            }
+        let column = ledger.columns.iter().find(|column| {
+            column.kind() == id.kind()
+                && (!id.is_whole() || names::PAYMENT_ID.has(&column.name))
+                && !ledger.is_foreign_key_column(column)
+                && row::distinct_texts(entries, &column.name)
+                    .intersection(&values)
+                    .count()
+                    >= MIN_CHARGED_ROWS
+        });
+        if let Some(column) = column {
+            return Some(mark(column, &id.written));
         }
     }
     None

@@ -12,6 +12,7 @@ use super::Payments;
 use super::pairs::{MAX_KINDS, Pair};
 use crate::infer::basis::{Candidate, Claim};
 use crate::infer::buyer::is_address;
+use crate::infer::conventional::is_currency_code;
 use crate::infer::field::{self, ParentTable};
 use crate::sample::catalogue::ColumnTypeKind;
 use crate::sample::place::Place;
@@ -23,7 +24,11 @@ const MAX_OFFERS: usize = 6;
 /// A shorter number is more likely an amount or an authorisation code than a provider's id.
 const MIN_NUMERIC_ID_DIGITS: usize = 7;
 
-/// The number of agreeing charges from which a linked time is taken without a question.
+/// The number of values that an offer shows, and the number of characters of each.
+const EXAMPLES: usize = 2;
+const EXAMPLE_LENGTH: usize = 16;
+
+/// The number of agreeing charges from which a linked column is taken without a question.
 const MIN_PROVING_CHARGES: usize = 3;
 
 /// The roles of the payments for which columns are offered.
@@ -34,6 +39,7 @@ pub enum OfferedRole {
     Amount,
     Currency,
     Address,
+    Payer,
     ChargeId,
     Time,
 }
@@ -43,6 +49,19 @@ pub struct Offer {
     pub candidate: Candidate,
     pub source: ColumnRoleSource,
     agreeing: usize,
+    /// The number of charges whose amount is within a quarter of the value, as it is without a fee or a tax.
+    near: usize,
+}
+
+impl Offer {
+    pub(crate) fn new(candidate: Candidate, source: ColumnRoleSource) -> Self {
+        Self {
+            candidate,
+            source,
+            agreeing: 0,
+            near: 0,
+        }
+    }
 }
 
 impl OfferedRole {
@@ -53,6 +72,7 @@ impl OfferedRole {
             Self::Amount => "amount",
             Self::Currency => "currency",
             Self::Address => "email",
+            Self::Payer => "customer_id",
             Self::ChargeId => "provider_ref",
             Self::Time => "created_at",
         }
@@ -66,9 +86,8 @@ impl OfferedRole {
             Self::Id => place.is_column() && is_word && distinct == rows,
             Self::Status => (is_word || !place.is_column()) && distinct <= MAX_KINDS,
             Self::Amount => place.is_column() && column.is_number(),
-            Self::Currency => place.texts().all(|text| {
-                text.trim().len() == 3 && text.trim().chars().all(|c| c.is_ascii_alphabetic())
-            }),
+            Self::Currency => place.texts().all(|text| is_currency_code(&text)),
+            Self::Payer => place.is_column() && column.may_be_id() && distinct > 1,
             Self::Address => place.texts().any(|text| is_address(&text)),
             Self::ChargeId => {
                 let has_letters = place.texts().any(|text| text.contains(char::is_alphabetic));
@@ -78,6 +97,18 @@ impl OfferedRole {
                 !column.is_time() && distinct * 2 > place.values.len() && (has_letters || is_long)
             }
             Self::Time => place.is_column() && column.is_time() && place.values.len() == rows,
+        }
+    }
+
+    /// What a charge has for the role.
+    fn of_charge(self, pair: &Pair) -> Option<String> {
+        let charge = &pair.charge;
+        match self {
+            Self::Id | Self::Status | Self::Payer | Self::Time => None,
+            Self::Amount => Some(charge.money().to_string()),
+            Self::Currency => Some(charge.money.currency.to_uppercase()),
+            Self::Address => charge.details.email.clone(),
+            Self::ChargeId => Some(pair.id().to_owned()),
         }
     }
 
@@ -93,6 +124,7 @@ impl OfferedRole {
             }
             Self::Currency => stored.trim().eq_ignore_ascii_case(&charge.money.currency),
             Self::Address => stored.eq_ignore_ascii_case(charge.details.email.as_deref()?),
+            Self::Payer => Some(&stored) == charge.details.customer.as_ref(),
             Self::ChargeId => charge.is_known_by_id(&ProviderRef::new(stored)),
             Self::Time => {
                 let charged = charge.created_at?;
@@ -109,7 +141,9 @@ pub(crate) fn find(sample: &Sample, payments: &Payments, role: OfferedRole) -> S
     let mut offers = Vec::new();
     for place in &payments.places {
         let is_key = payments.table.is_foreign_key_column(&place.column);
-        if place.is_always_readable && (!is_key || role == OfferedRole::Id) {
+        if place.is_always_readable
+            && (!is_key || matches!(role, OfferedRole::Id | OfferedRole::Payer))
+        {
             offers.extend(offer(payments, role, place, None));
         }
     }
@@ -124,7 +158,10 @@ pub(crate) fn find(sample: &Sample, payments: &Payments, role: OfferedRole) -> S
             }
         }
     }
-    offers.sort_by_key(|offer| Reverse(offer.agreeing));
+    if role == OfferedRole::Amount && offers.iter().any(|offer| offer.near > 0) {
+        offers.retain(|offer| offer.near * 2 > payments.pairs.iter().count() || offer.agreeing > 0);
+    }
+    offers.sort_by_key(|offer| Reverse((offer.agreeing, offer.near)));
     offers.truncate(MAX_OFFERS);
     Ok(offers)
 }
@@ -136,19 +173,44 @@ fn offer(
     parent: Option<&ParentTable<'_>>,
 ) -> Option<Offer> {
     let rows = payments.rows.len();
-    if !role.suits(place, rows) {
+    let is_taken = parent.is_none()
+        && role == OfferedRole::Payer
+        && payments
+            .mapping
+            .field_mapped_to_column(&place.column.name)
+            .is_some_and(|own| own != role.name());
+    if is_taken || !role.suits(place, rows) {
         return None;
     }
     let results = payments.pairs.iter().map(|pair| role.agrees(place, pair));
     let results: Vec<bool> = results.flatten().collect();
     let agreeing = results.iter().filter(|agrees| **agrees).count();
+    let shown: Vec<(String, String)> = payments
+        .pairs
+        .iter()
+        .filter_map(|pair| place.text(pair.row).zip(role.of_charge(pair)))
+        .collect();
     let evidence = if role == OfferedRole::Status {
         Vec::from_iter(place.distinct_texts()).join(", ")
-    } else if results.is_empty() {
-        format!("set in {} of {rows} rows", place.values.len())
+    } else if shown.is_empty() {
+        format!(
+            "set in {} of {rows} rows: {}",
+            place.values.len(),
+            examples(place.texts())
+        )
     } else {
-        format!("agrees with {agreeing} of {} charges", results.len())
+        let (own, theirs): (Vec<String>, Vec<String>) = shown.into_iter().unzip();
+        format!(
+            "agrees with {agreeing} of {} charges: {} for {}",
+            results.len(),
+            examples(own),
+            examples(theirs)
+        )
     };
+    let near = payments
+        .pairs
+        .iter()
+        .filter(|pair| role == OfferedRole::Amount && is_near(place, pair));
     let (name, source) = match parent {
         Some(parent) => (
             format!("{}.{}", parent.table.name, place.column.name),
@@ -161,18 +223,71 @@ fn offer(
         candidate: Candidate::new(name, evidence),
         source,
         agreeing,
+        near: near.count(),
     })
 }
 
-/// Claims a linked table's time for payments that have none, if it is that of four in five charges.
-pub(crate) fn linked_time(sample: &Sample, payments: &Payments) -> Sampled<Option<Claim>> {
+fn is_near(place: &Place, pair: &Pair) -> bool {
+    let (money, stored) = (&pair.charge.money, place.text(pair.row).unwrap_or_default());
+    let major = Money::parse_major_units(&stored, &money.currency).map(|own| own.minor);
+    let mut amounts = [stored.parse::<i64>().ok(), major].into_iter().flatten();
+    amounts.any(|own| own.abs_diff(money.amount) <= money.amount.unsigned_abs() / 4)
+}
+
+/// Returns the first values, so short that a secret is of no use and with an address's name left out.
+pub(crate) fn examples(values: impl IntoIterator<Item = String>) -> String {
+    let shorten = |value: String| {
+        if let Some((name, host)) = value.split_once('@') {
+            return format!("{}…@{host}", name.chars().take(1).collect::<String>());
+        }
+        let length = value.chars().count();
+        if length <= EXAMPLE_LENGTH {
+            return value;
+        }
+        value
+            .chars()
+            .take(EXAMPLE_LENGTH.min(length / 2))
+            .chain(['…'])
+            .collect()
+    };
+    values
+        .into_iter()
+        .take(EXAMPLES)
+        .map(shorten)
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+/// Claims a linked table's column for a role that the payments lack, if it agrees with four in five charges. A row that
+/// is linked later, such as a payout, is missing in the very payments that are stuck.
+pub(crate) fn linked(
+    sample: &Sample,
+    payments: &Payments,
+    role: OfferedRole,
+) -> Sampled<Option<Claim>> {
     let charges = payments.pairs.iter().count();
-    let mut offers = find(sample, payments, OfferedRole::Time)?.into_iter();
-    let proven = offers
-        .find(|best| best.agreeing >= MIN_PROVING_CHARGES && best.agreeing * 5 >= charges * 4);
-    Ok(proven.map(|best| {
-        let name = best.candidate.answer;
-        let evidence = format!("The payments' time is {name}, because it is that of the charges.");
-        Claim::proven("created_at", best.source).because(evidence)
-    }))
+    if charges == 0 || payments.mapping.has(role.name()) {
+        return Ok(None);
+    }
+    for offer in find(sample, payments, role)? {
+        let ColumnRoleSource::Sql(sql) = &offer.source else {
+            continue;
+        };
+        if offer.agreeing >= MIN_PROVING_CHARGES
+            && offer.agreeing * 5 >= charges * 4
+            && !sample
+                .evaluate(&payments.table, &payments.rows, sql)?
+                .contains(&None)
+        {
+            let evidence = format!(
+                "{} agrees with the charges, and is mapped as {}.",
+                offer.candidate.answer,
+                role.name()
+            );
+            return Ok(Some(
+                Claim::proven(role.name(), offer.source).because(evidence),
+            ));
+        }
+    }
+    Ok(None)
 }

@@ -6,7 +6,6 @@ use mapping::ColumnRoleSource;
 use super::Payments;
 use super::history::RECORDED_STATES;
 use crate::infer::basis::{Basis, Claim};
-use crate::infer::names::split_name_into_words;
 use crate::infer::proposal::{ProposedTableMapping, UNFINISHED_STATES};
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row::Row;
@@ -156,10 +155,8 @@ fn find_refunded_payment(
 /// may also be a deadline, so no paid row may have been paid well before its own.
 fn find_due_condition(sample: &Sample, payments: &Payments) -> Sampled<Option<String>> {
     let (table, mapping) = (&payments.table, &payments.mapping);
-    let due = table.columns.iter().find(|column| {
-        let mut words = split_name_into_words(&column.name).into_iter();
-        (column.is_time() || column.kind() == ColumnTypeKind::Date)
-            && words.any(|word| word == "due" || word == "scheduled")
+    let due = table.column_named(vocabulary::DUE_AT, |column| {
+        column.is_time() || column.kind() == ColumnTypeKind::Date
     });
     let (Some(CatalogueColumn { written: due, .. }), Some(id), Some(is_open), Some(is_paid)) = (
         due,

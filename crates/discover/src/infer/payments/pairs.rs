@@ -108,7 +108,7 @@ impl Pairs {
         rows.filter(|(_, id)| id.is_none()).map(|(row, _)| row)
     }
 
-    fn id_of(&self, row: usize) -> Option<&str> {
+    pub fn id_of(&self, row: usize) -> Option<&str> {
         self.ids.get(row)?.as_deref()
     }
 

@@ -1,226 +1,189 @@
 //! Finds the status and what its values mean, by comparing the rows whose charges succeeded with the others.
+//!
+//! A conventional status keeps its meaning unless the charges contradict it. Any other gets one only from the charges.
 
 use std::collections::BTreeMap;
 
+use chrono::TimeDelta;
 use mapping::{ColumnRoleSource, Relation};
+use payments::time::Instant;
+use vocabulary::MappedPaymentState::{self, Created, Failed, Open, Refunded, Succeeded, Unknown};
+use vocabulary::{self as names, conventional_state, names_fulfilment};
 
-use super::history::{self, History, RECORDED_STATES};
-use super::named_columns::{self, MAPPED_STATE_NAMES};
+use super::Payments;
+use super::history::{self, History};
 use super::pairs::{MAX_KINDS, Pairs};
-use super::{Payments, counted_by};
 use crate::ask::Answers;
 use crate::infer::basis::Basis::{self, Answered, Guess, Proven};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::{means_any, name_meanings, roles, scoring};
 use crate::infer::proposal::ProposedTableMapping;
-use crate::infer::states::MappedPaymentState::{self, Failed, Open, Refunded, Succeeded};
-use crate::infer::states::{is_authorisation_hold_status, may_mean_refunded};
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, ObservedValue};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::charges::Outcome;
 use crate::sample::place::Place;
 use crate::sample::row;
 use crate::sample::{Sample, Sampled};
 
-/// The number of paid charges from which a status that no name explains is proven.
+/// The number of paid charges that prove or contradict what a status means.
 const MIN_PAID_CHARGES: usize = 3;
 
-/// The mapping with its states, and the column that they are values of.
-pub(crate) struct States {
-    mapping: ProposedTableMapping,
-    column: Option<CatalogueColumn>,
-    evidence: Vec<String>,
+/// The role of each state, and the word for it in a sentence.
+const STATES: [(MappedPaymentState, &str, &str); 6] = [
+    (Created, "created", "open"),
+    (Open, "open", "open"),
+    (Unknown, "unknown", "open"),
+    (Succeeded, "succeeded", "paid"),
+    (Refunded, "refunded", "refunded"),
+    (Failed, "failed", "failed"),
+];
+
+pub(crate) enum Status {
+    Found(Box<Reading>, Basis),
+    /// These columns all explain the history, and differ about some payments.
+    Rivals(Vec<String>),
+    None,
+    /// A person has said what marks a payment as paid.
+    Answered,
 }
 
-impl States {
+impl Status {
     pub fn apply(self, payments: &mut Payments, answers: &Answers) {
-        payments.mapping = self.mapping;
-        payments.evidence.extend(self.evidence);
-        answers.apply(Relation::Payments, &mut payments.mapping);
-        let Some(status) = self.column else {
+        if matches!(self, Self::Answered) {
             return;
-        };
-        let mut columns = payments.table.columns.iter_mut();
-        if let Some(column) = columns.find(|column| column.written == status.written) {
-            *column = status;
         }
+        let mapping = &mut payments.mapping;
+        mapping.remove_field_mapping("status");
+        mapping.unnamed.clear();
+        for (_, role, _) in STATES {
+            mapping.remove_field_mapping(role);
+        }
+        payments.has_rival_statuses = matches!(self, Self::Rivals(_));
+        match self {
+            Self::Found(reading, basis) => {
+                payments.evidence.extend(reading.evidence());
+                reading.map(mapping, basis);
+            }
+            Self::Rivals(columns) => payments.evidence.push(format!(
+                "No status is mapped, because {} both follow the charges and differ about some payments.",
+                columns.join(" and ")
+            )),
+            Self::None | Self::Answered => {}
+        }
+        answers.apply(Relation::Payments, &mut payments.mapping);
     }
-}
-
-/// Whether the name of a status leaves its meaning open.
-pub(crate) fn is_unclear(mapping: &ProposedTableMapping, word: &str) -> bool {
-    let is_in = |state| {
-        mapping
-            .mapped_values(state)
-            .iter()
-            .any(|known| known == word)
-    };
-    mapping.unnamed.iter().any(|known| known == word)
-        || (is_in("failed") && may_mean_refunded(word))
-        || (!mapping.has("succeeded") && is_authorisation_hold_status(word))
 }
 
 /// Whether it takes the charges of more rows to know the states.
 pub(crate) fn is_in_doubt(payments: &Payments) -> bool {
     let mapping = &payments.mapping;
-    let status = mapping
-        .column("status")
-        .and_then(|name| payments.table.column(name));
-    let mut words = status.iter().flat_map(|status| &status.seen);
-    let has_paid_rows = words
-        .clone()
-        .any(|seen| mapping.mapped_values("succeeded").contains(&seen.word));
     !payments.pairs.is_empty()
         && mapping.basis_of("succeeded") != Some(Answered)
-        && (mapping.is_unsettled("status")
-            || !has_paid_rows
-            || words.any(|seen| is_unclear(mapping, &seen.word)))
+        && (!mapping.has("succeeded") || !mapping.unnamed.is_empty())
 }
 
-/// Tries the columns that are named like a status, then named flags and times, and then every column with few values.
-pub(crate) fn find(sample: &Sample, payments: &Payments, answers: &Answers) -> Sampled<States> {
+/// Tries the columns that are named like a status, and then every place with few values.
+pub(crate) fn find(sample: &Sample, payments: &Payments, answers: &Answers) -> Sampled<Status> {
     let (table, mapping) = (&payments.table, &payments.mapping);
-    let as_named = States {
-        mapping: mapping.clone(),
-        column: None,
-        evidence: Vec::new(),
-    };
-    let is_condition = mapping.has("succeeded") && mapping.column("status").is_none();
-    if is_condition && mapping.basis_of("succeeded") == Some(Answered) {
-        return Ok(as_named);
+    let is_answered = |role| mapping.basis_of(role) == Some(Answered);
+    let own = mapping.column("status").and_then(|name| table.column(name));
+    let read = |column| Reading::of_column(payments, column, sample.now);
+    if is_answered("status") {
+        let chosen = own.map(|column| Status::Found(Box::new(read(column)), Answered));
+        return Ok(chosen.unwrap_or(Status::Answered));
     }
-
+    if is_answered("succeeded") && mapping.mapped_values("succeeded").is_empty() {
+        return Ok(Status::Answered);
+    }
     if answers.declines("payments.status") {
-        return Ok(find_named_flags(sample, payments)?.unwrap_or(as_named));
+        return Ok(Status::None);
     }
-
-    let mut names = scoring::candidate_columns(&roles::STATUS_COLUMN_RULES, table);
-    names.retain(|name| {
-        mapping.field_mapped_to_column(name).is_none()
-            && mapping.basis_of("status") != Some(Answered)
+    let named = table.columns_named(names::STATUS, CatalogueColumn::may_be_status);
+    let mut named: Vec<Reading> = named.into_iter().map(read).collect();
+    named.retain(|reading| {
+        payments.pairs.is_empty()
+            || reading.has_conventional_word()
+            || reading.history.is_clearly_recorded()
     });
-    let names = mapping
-        .column("status")
-        .into_iter()
-        .chain(names.iter().map(String::as_str));
-    let mut readings: Vec<Reading> = names
-        .filter_map(|name| Some(Reading::of_column(payments, table.column(name)?)))
-        .collect();
-    let fitting = readings.iter().filter(|reading| reading.fits).count();
-    if fitting > 0 {
-        readings.retain(|reading| reading.fits);
-        let basis = if fitting == 1 { Proven } else { Guess };
-        return Ok(readings.swap_remove(0).into_states(basis, mapping));
+    if named.iter().any(|reading| reading.fits) {
+        named.retain(|reading| reading.fits);
+        return Ok(choose(named, Proven));
     }
-    readings.truncate(usize::from(mapping.column("status").is_some()));
-    let named = readings.pop();
     // Most of a young shop's charges may be stuck, so a status that has been paid at all is kept.
-    let is_kept = payments.pairs.is_empty()
-        || mapping.basis_of("status") == Some(Answered)
-        || named
-            .as_ref()
-            .is_some_and(|named| named.is_paid.contains(&true));
-    let named = named.map_or(as_named, |named| named.into_states(Guess, mapping));
-    if is_kept {
-        return Ok(named);
+    let position = named
+        .iter()
+        .position(|reading| reading.is_paid.contains(&true));
+    let has_mark = table
+        .column_named(names::PAID_MARK, CatalogueColumn::may_be_mark)
+        .is_some();
+    if position.is_none() && !payments.pairs.is_empty() {
+        if has_mark {
+            return Ok(Status::None);
+        }
+        let others = read_other_places(sample, payments)?;
+        if !others.is_empty() {
+            let is_proven = payments.pairs.unpaid().next().is_some()
+                && payments.pairs.paid().count() >= MIN_PAID_CHARGES;
+            return Ok(choose(others, if is_proven { Proven } else { Guess }));
+        }
     }
-    if let Some(flags) = find_named_flags(sample, payments)? {
-        return Ok(flags);
-    }
-    Ok(find_unnamed(sample, payments)?.unwrap_or(named))
-}
-
-/// A flag such as `success`, or a time such as `captured_at`, is proven by the charges of the rows that have it.
-fn find_named_flags(sample: &Sample, payments: &Payments) -> Sampled<Option<States>> {
-    let mut mapping = payments.mapping.clone();
-    mapping.remove_field_mapping("status");
-    named_columns::map_payment_states(&mut mapping, &payments.table);
-    let is_paid = mapping.test_states(sample, &payments.table, &payments.rows, RECORDED_STATES)?;
-    let has_paid = payments
-        .pairs
-        .paid()
-        .any(|pair| is_paid.get(pair.row) == Some(&true));
-    if !has_paid || calls_unpaid_rows_paid(&payments.pairs, &is_paid) {
-        return Ok(None);
-    }
-    mapping.prove("succeeded");
-    mapping.prove("open");
-    Ok(Some(States {
-        mapping,
-        column: None,
-        evidence: Vec::new(),
+    let kept = named.into_iter().nth(position.unwrap_or_default());
+    Ok(kept.map_or(Status::None, |reading| {
+        Status::Found(Box::new(reading), Guess)
     }))
 }
 
-fn find_unnamed(sample: &Sample, payments: &Payments) -> Sampled<Option<States>> {
-    let (mapping, pairs) = (&payments.mapping, &payments.pairs);
-    let places: Vec<&Place> = payments
-        .places
-        .iter()
-        .filter(|place| may_be_status(place, payments))
-        .collect();
+/// Takes the first of the readings that explain the history, unless they differ about a payment.
+fn choose(readings: Vec<Reading>, basis: Basis) -> Status {
+    let mut readings = readings.into_iter();
+    let Some(first) = readings.next() else {
+        return Status::None;
+    };
+    match readings.find(|other| other.is_paid != first.is_paid) {
+        Some(rival) => Status::Rivals(vec![first.name, rival.name]),
+        None => Status::Found(Box::new(first), basis),
+    }
+}
+
+fn read_other_places(sample: &Sample, payments: &Payments) -> Sampled<Vec<Reading>> {
+    let mut places: Vec<&Place> = payments.places.iter().collect();
+    places.retain(|place| may_be_status(place, payments));
     let columns = places.iter().filter(|place| place.is_column());
-    let names: Vec<String> = columns.map(|place| place.column.name.clone()).collect();
-    let counted = sample.count_values(
-        &payments.table,
-        &names,
-        &counted_by(&payments.table, mapping),
-    )?;
+    let columns: Vec<String> = columns.map(|place| place.column.name.clone()).collect();
+    let counted = sample.count_values(&payments.table, &columns, None)?;
     let mut readings = Vec::new();
     for place in places {
         let reading = match counted.column(&place.column.name) {
-            Some(column) if place.is_column() => Reading::of_column(payments, column),
-            Some(_) | None => Reading::of_key(payments, place),
+            Some(column) if place.is_column() => Reading::of_column(payments, column, sample.now),
+            Some(_) | None => Reading::of_key(payments, place, sample.now),
         };
-        if reading.fits && (!place.is_column() || reading.has_contrast(pairs)) {
-            readings.push(reading);
+        let follows_charges = reading.has_conventional_word()
+            || (reading.history.is_clearly_recorded() && reading.has_contrast(payments, place));
+        if reading.fits && follows_charges {
+            readings.push((place.column.is_number(), reading));
         }
     }
     // A code that only paid rows have fits too, so words come before numbers, and more values before fewer.
-    readings.sort_by_key(|reading| {
-        let column = &reading.column;
-        (column.is_number(), std::cmp::Reverse(column.seen.len()))
-    });
-    let Some(best) = readings.first() else {
-        return Ok(None);
-    };
-    let is_proven = readings
-        .iter()
-        .all(|reading| reading.is_paid == best.is_paid)
-        && pairs.unpaid().next().is_some()
-        && pairs.paid().count() >= MIN_PAID_CHARGES;
-    let basis = if is_proven { Proven } else { Guess };
-    Ok(Some(readings.swap_remove(0).into_states(basis, mapping)))
+    readings
+        .sort_by_key(|(is_number, reading)| (*is_number, std::cmp::Reverse(reading.states.len())));
+    Ok(readings.into_iter().map(|(_, reading)| reading).collect())
 }
 
 fn may_be_status(place: &Place, payments: &Payments) -> bool {
     let column = &place.column;
-    let has_few_values = place.values.len() * 10 >= payments.rows.len() * 9
-        && place.distinct_texts().len() <= MAX_KINDS;
-    if !place.is_column() {
-        return has_few_values
-            && place.is_always_readable
-            && name_meanings(place.name()) == [Some(S::Status)];
+    if place.values.len() * 10 < payments.rows.len() * 9 || place.distinct_texts().len() > MAX_KINDS
+    {
+        return false;
     }
-    let says_nothing_else = means_any(&column.name, &[S::Status])
-        || name_meanings(&column.name)
-            .iter()
-            .all(|sense| matches!(sense, None | Some(S::Payment | S::Step | S::Code)));
-    has_few_values
-        && says_nothing_else
-        && matches!(
-            column.kind(),
-            ColumnTypeKind::Text
-                | ColumnTypeKind::Enum
-                | ColumnTypeKind::Whole
-                | ColumnTypeKind::Bool
-        )
+    if !place.is_column() {
+        return place.is_always_readable && names::STATUS.has(place.name());
+    }
+    (column.may_be_status() || column.kind() == ColumnTypeKind::Bool)
+        && !payments.table.is_foreign_key_column(column)
         && payments
             .mapping
             .field_mapped_to_column(&column.name)
             .is_none()
 }
 
-fn calls_unpaid_rows_paid(pairs: &Pairs, is_paid: &[bool]) -> bool {
+pub(super) fn calls_unpaid_rows_paid(pairs: &Pairs, is_paid: &[bool]) -> bool {
     let wrong = pairs
         .unpaid()
         .filter(|pair| is_paid.get(pair.row) == Some(&true));
@@ -228,159 +191,142 @@ fn calls_unpaid_rows_paid(pairs: &Pairs, is_paid: &[bool]) -> bool {
     wrong.count() > (pairs.unpaid().count() / 2).max(1)
 }
 
-/// One candidate for the status, with what its names and the charges make of its values.
-struct Reading {
-    column: CatalogueColumn,
+/// One candidate for the status, with what its values mean.
+pub(crate) struct Reading {
+    name: String,
     source: ColumnRoleSource,
-    mapping: ProposedTableMapping,
+    states: Vec<Meaning>,
     /// Whether each row has recorded its charge by this reading.
     is_paid: Vec<bool>,
+    history: History,
     fits: bool,
 }
 
+struct Meaning {
+    word: String,
+    /// What a person or the convention says.
+    named: Option<MappedPaymentState>,
+    state: Option<MappedPaymentState>,
+}
+
 impl Reading {
-    fn of_column(payments: &Payments, column: &CatalogueColumn) -> Self {
-        let words: Vec<Option<String>> = row::texts(&payments.rows, &column.name).collect();
-        let source = ColumnRoleSource::One(column.name.clone());
-        Self::new(payments, column.clone(), source, &words)
+    fn of_column(payments: &Payments, column: &CatalogueColumn, now: Instant) -> Self {
+        let stored: Vec<Option<String>> = row::texts(&payments.rows, &column.name).collect();
+        let (words, default) = (column.known_values_with_default(), column.default_value());
+        let states = meanings(
+            payments,
+            words,
+            default.as_deref(),
+            &count_charges(payments, &stored, now),
+        );
+        Self::new(
+            payments,
+            column.name.clone(),
+            column.source(),
+            states,
+            &stored,
+        )
     }
 
-    fn of_key(payments: &Payments, place: &Place) -> Self {
-        let seen = place
-            .distinct_texts()
-            .into_iter()
-            .map(|word| ObservedValue {
-                word,
-                ..ObservedValue::default()
-            });
-        let column = CatalogueColumn {
-            name: place.sql(),
-            written: place.sql(),
-            type_name: "text".to_owned(),
-            seen: seen.collect(),
-            ..CatalogueColumn::default()
-        };
-        let words: Vec<Option<String>> = (0..payments.rows.len())
+    fn of_key(payments: &Payments, place: &Place, now: Instant) -> Self {
+        let stored: Vec<Option<String>> = (0..payments.rows.len())
             .map(|row| place.text(row))
             .collect();
-        Self::new(payments, column, place.source(), &words)
+        let words = Vec::from_iter(place.distinct_texts());
+        let states = meanings(
+            payments,
+            words,
+            None,
+            &count_charges(payments, &stored, now),
+        );
+        Self::new(payments, place.sql(), place.source(), states, &stored)
     }
 
     fn new(
         payments: &Payments,
-        mut column: CatalogueColumn,
+        name: String,
         source: ColumnRoleSource,
-        words: &[Option<String>],
+        states: Vec<Meaning>,
+        stored: &[Option<String>],
     ) -> Self {
-        let (table, pairs) = (&payments.table, &payments.pairs);
-        let mut mapping = payments.mapping.clone();
-        column.proven = answered_states(&mapping);
-        named_columns::map_statuses(&mut mapping, &column, table);
-        let charges = count_charges(pairs, words);
-        column
-            .proven
-            .extend(shown_states(&mapping, &column, &charges));
-        named_columns::map_statuses(&mut mapping, &column, table);
-
-        let recorded = [
-            mapping.mapped_values("succeeded"),
-            mapping.mapped_values("refunded"),
-        ]
-        .concat();
-        let is_paid: Vec<bool> = words
-            .iter()
-            .map(|word| word.as_ref().is_some_and(|word| recorded.contains(word)))
-            .collect();
-        let fits =
-            History::new(pairs, &is_paid).is_recorded() && !calls_unpaid_rows_paid(pairs, &is_paid);
-        Self {
-            column,
-            source,
-            mapping,
-            is_paid,
-            fits,
-        }
-    }
-
-    /// Whether rows that are not paid have other values. A tenant or a currency is the same in both.
-    fn has_contrast(&self, pairs: &Pairs) -> bool {
-        let mut unpaid: Vec<usize> = pairs.unpaid().map(|pair| pair.row).collect();
-        if unpaid.is_empty() {
-            unpaid.extend(pairs.rows_without_id());
-        }
-        if unpaid.is_empty() {
-            let paid = self.mapping.mapped_values("succeeded");
-            return self
-                .column
-                .default_value()
-                .is_some_and(|default| !paid.contains(&default));
-        }
-        let called_paid = unpaid
-            .iter()
-            .filter(|row| self.is_paid.get(**row) == Some(&true));
-        called_paid.count() * 5 <= unpaid.len()
-    }
-
-    /// `before` is the mapping by names, whose basis a status keeps.
-    fn into_states(mut self, basis: Basis, before: &ProposedTableMapping) -> States {
-        let named = before
-            .field_mapping_for_role("status")
-            .filter(|entry| entry.source == self.source);
-        let basis = named.map_or(basis, |entry| entry.basis.max(basis));
-        self.mapping.set_field_mapping("status", self.source, basis);
-        let answered = answered_states(before);
-        let shown = self
-            .column
-            .proven
-            .iter()
-            .filter(|state| !answered.contains(state));
-        let meanings: Vec<String> = shown
-            .map(|(word, state)| format!("{word} is {}", label(*state)))
-            .collect();
-        let name = &self.column.name;
-        let evidence = if !meanings.is_empty() {
-            Some(format!(
-                "The charges show what {name} means: {}.",
-                meanings.join(", ")
-            ))
-        } else if named.is_none() {
-            Some(format!(
-                "The status is {name}, because it follows the charges."
-            ))
-        } else {
-            None
-        };
-        States {
-            mapping: self.mapping,
-            column: Some(self.column),
-            evidence: Vec::from_iter(evidence),
-        }
-    }
-}
-
-fn answered_states(mapping: &ProposedTableMapping) -> Vec<(String, MappedPaymentState)> {
-    let answered = MAPPED_STATE_NAMES
-        .iter()
-        .filter(|(_, name)| mapping.basis_of(name) == Some(Answered));
-    answered
-        .flat_map(|(state, name)| {
-            mapping
-                .mapped_values(name)
+        let is_recorded = |word: &Option<String>| {
+            let meaning = states
                 .iter()
-                .map(|word| (word.clone(), *state))
-        })
-        .collect()
+                .find(|meaning| Some(&meaning.word) == word.as_ref());
+            meaning.is_some_and(|meaning| matches!(meaning.state, Some(Succeeded | Refunded)))
+        };
+        let is_paid: Vec<bool> = stored.iter().map(is_recorded).collect();
+        let history = History::new(&payments.pairs, &is_paid);
+        Self {
+            fits: history.is_recorded() && !calls_unpaid_rows_paid(&payments.pairs, &is_paid),
+            name,
+            source,
+            states,
+            is_paid,
+            history,
+        }
+    }
+
+    fn has_conventional_word(&self) -> bool {
+        self.states.iter().any(|meaning| meaning.named.is_some())
+    }
+
+    /// Whether rows that are not paid have other values. A tenant is the same in both, and a card's brand is missing.
+    fn has_contrast(&self, payments: &Payments, place: &Place) -> bool {
+        let mut unpaid: Vec<usize> = payments.pairs.unpaid().map(|pair| pair.row).collect();
+        if unpaid.is_empty() {
+            unpaid.extend(payments.pairs.rows_without_id());
+        }
+        let differs =
+            |row: &&usize| self.is_paid.get(**row) == Some(&false) && place.text(**row).is_some();
+        !unpaid.is_empty() && unpaid.iter().filter(differs).count() * 5 >= unpaid.len() * 4
+    }
+
+    fn words(&self, state: Option<MappedPaymentState>) -> Vec<String> {
+        let meanings = self.states.iter().filter(|meaning| meaning.state == state);
+        meanings.map(|meaning| meaning.word.clone()).collect()
+    }
+
+    fn map(&self, mapping: &mut ProposedTableMapping, basis: Basis) {
+        mapping.set_field_mapping("status", self.source.clone(), basis);
+        mapping.unnamed = self.words(None);
+        let basis = if self.fits { basis.min(Proven) } else { Guess };
+        for (state, role, _) in STATES {
+            mapping.set_status_values(role, self.words(Some(state)), basis);
+        }
+    }
+
+    fn evidence(&self) -> Option<String> {
+        let news = self
+            .states
+            .iter()
+            .filter(|meaning| meaning.state != meaning.named);
+        let news = news.map(|meaning| {
+            let mut states = STATES.iter();
+            let state = states.find(|(state, ..)| Some(*state) == meaning.state);
+            format!(
+                "{} is {}",
+                meaning.word,
+                state.map_or("not what its name says", |(.., label)| label)
+            )
+        });
+        let news = news.collect::<Vec<_>>().join(", ");
+        (!news.is_empty()).then(|| format!("The charges show what {} means: {news}.", self.name))
+    }
 }
 
 /// The charges of the rows that have one status.
 #[derive(Debug, Default, Clone, Copy)]
 struct ChargesOfStatus {
-    /// The paid ones that belong to the settled history.
+    /// The paid ones that belong to the settled history, and those of them that are older than a day.
     settled: usize,
+    old: usize,
     paid: usize,
     refunded: usize,
     declined: usize,
     unpaid: usize,
+    rows: usize,
+    rows_without_id: usize,
 }
 
 impl ChargesOfStatus {
@@ -391,23 +337,51 @@ impl ChargesOfStatus {
     fn are_paid(self) -> bool {
         self.paid > (self.declined + self.unpaid) * 9
     }
+
+    fn contradict(self, state: MappedPaymentState) -> bool {
+        let uncharged = self.declined + self.unpaid;
+        match state {
+            Succeeded => {
+                uncharged > (self.paid + self.refunded).max(1)
+                    || (self.rows > 0 && self.rows == self.rows_without_id)
+            }
+            // A charge that is refunded in part is still paid.
+            Refunded => false,
+            Created | Open | Unknown | Failed => {
+                self.old >= MIN_PAID_CHARGES && self.paid > (uncharged + self.rows_without_id) * 9
+            }
+        }
+    }
 }
 
+/// It is empty if the provider has shown no charge.
 fn count_charges<'w>(
-    pairs: &Pairs,
-    words: &'w [Option<String>],
+    payments: &Payments,
+    stored: &'w [Option<String>],
+    now: Instant,
 ) -> BTreeMap<&'w str, ChargesOfStatus> {
+    let pairs = &payments.pairs;
     let settled: Vec<usize> = history::settled(pairs)
         .iter()
         .map(|pair| pair.row)
         .collect();
     let mut counts: BTreeMap<&str, ChargesOfStatus> = BTreeMap::new();
-    for pair in pairs.iter() {
-        let Some(Some(word)) = words.get(pair.row) else {
+    if pairs.is_empty() {
+        return counts;
+    }
+    for (row, word) in stored.iter().enumerate() {
+        let Some(word) = word else { continue };
+        let count = counts.entry(word).or_default();
+        count.rows += 1;
+        count.rows_without_id += usize::from(pairs.id_of(row).is_none());
+        let Some(pair) = pairs.of_row(row) else {
             continue;
         };
-        let count = counts.entry(word).or_default();
-        count.settled += usize::from(settled.contains(&pair.row));
+        if settled.contains(&row) {
+            count.settled += 1;
+            let charged = pair.charge.created_at;
+            count.old += usize::from(charged.is_some_and(|at| now - at > TimeDelta::days(1)));
+        }
         match pair.outcome() {
             Outcome::Paid => count.paid += 1,
             Outcome::Refunded => count.refunded += 1,
@@ -419,59 +393,61 @@ fn count_charges<'w>(
     counts
 }
 
-/// Returns the states that the charges show for the values whose names are unclear. Stuck rows have paid or failed
-/// charges too, so a second value of either kind is left to a person.
-fn shown_states(
-    mapping: &ProposedTableMapping,
-    column: &CatalogueColumn,
-    charges: &BTreeMap<&str, ChargesOfStatus>,
-) -> Vec<(String, MappedPaymentState)> {
-    if charges.is_empty() {
-        return Vec::new();
-    }
-    let default = column.default_value();
-    let is_default = |word: &str| default.as_deref() == Some(word);
-    let of = |word: &str| charges.get(word).copied().unwrap_or_default();
-    let mut words = column.known_values_with_default();
-    // A service may mark a refund with a word that others use for a failure.
-    let failed = mapping.mapped_values("failed");
-    words.retain(|word| {
-        is_unclear(mapping, word) || (failed.contains(word) && of(word).are_refunded())
-    });
-    let paid = words
-        .iter()
-        .filter(|word| !mapping.has("succeeded") && of(word).are_paid() && !may_mean_refunded(word))
-        .max_by_key(|word| (!is_default(word), of(word).settled, of(word).paid));
-    let mut has_failed = mapping.has("failed");
-    let mut shown = Vec::new();
-    for word in &words {
-        let count = of(word);
-        let state = if Some(word) == paid {
-            Succeeded
-        } else if count.are_refunded() {
-            Refunded
-        } else if !mapping.unnamed.contains(word) {
-            continue;
-        } else if is_default(word)
-            || (count.unpaid > 0 && count.declined <= count.unpaid && !count.are_paid())
-        {
-            Open
-        } else if count.declined > (count.paid + count.unpaid) * 9 && !has_failed {
-            has_failed = true;
-            Failed
-        } else {
-            continue;
-        };
-        shown.push((word.clone(), state));
-    }
-    shown
+fn answered_state(mapping: &ProposedTableMapping, word: &String) -> Option<MappedPaymentState> {
+    let mut states = STATES.into_iter();
+    let (state, ..) = states.find(|(_, role, _)| {
+        mapping.basis_of(role) == Some(Answered) && mapping.mapped_values(role).contains(word)
+    })?;
+    Some(state)
 }
 
-fn label(state: MappedPaymentState) -> &'static str {
-    match state {
-        Succeeded => "paid",
-        Refunded => "refunded",
-        Failed => "failed",
-        Open | MappedPaymentState::Created | MappedPaymentState::Unknown => "open",
+/// Stuck rows have paid or failed charges too, so a second unfamiliar value of either kind is left to a person.
+fn meanings(
+    payments: &Payments,
+    words: Vec<String>,
+    default: Option<&str>,
+    charges: &BTreeMap<&str, ChargesOfStatus>,
+) -> Vec<Meaning> {
+    let of = |word: &str| charges.get(word).copied().unwrap_or_default();
+    let answered = |word: &String| answered_state(&payments.mapping, word);
+    let named = |word: &String| answered(word).or(conventional_state(word));
+    let has = |state| {
+        words
+            .iter()
+            .any(|word| named(word) == Some(state) && !of(word).contradict(state))
+    };
+    let (has_paid, mut has_failed) = (has(Succeeded), has(Failed));
+    let unfamiliar = words
+        .iter()
+        .filter(|word| named(word).is_none() || names::HELD.has(word));
+    let paid = unfamiliar
+        .filter(|word| !has_paid && of(word).are_paid())
+        .max_by_key(|word| (default != Some(word), of(word).settled, of(word).paid))
+        .cloned();
+    let mut meanings = Vec::new();
+    for word in words {
+        let (count, named) = (of(&word), named(&word));
+        let is_waiting = count.unpaid > 0 && count.declined <= count.unpaid && !count.are_paid();
+        let state = match named {
+            _ if answered(&word).is_some() => named,
+            _ if paid.as_ref() == Some(&word) => Some(Succeeded),
+            // A service may mark a refund with a word that others use for a failure.
+            None | Some(Failed) if count.are_refunded() => Some(Refunded),
+            Some(state) if count.contradict(state) => None,
+            Some(_) => named,
+            None if names_fulfilment(&word) && count.are_paid() => Some(Succeeded),
+            None if is_waiting
+                || (default == Some(&word) && !charges.is_empty() && !count.contradict(Open)) =>
+            {
+                Some(Open)
+            }
+            None if !has_failed && count.declined > (count.paid + count.unpaid) * 9 => {
+                has_failed = true;
+                Some(Failed)
+            }
+            None => None,
+        };
+        meanings.push(Meaning { word, named, state });
     }
+    meanings
 }

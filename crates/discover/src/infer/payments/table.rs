@@ -1,8 +1,9 @@
 //! Chooses the table of payments: the one that has a row for each of the provider's charges.
 //!
-//! A log of events has several rows for a charge, and a table of refunds has rows for few. Names only rank the tables
-//! that fit, and choose by themselves where no table holds a charge.
+//! A log of events has several rows for a charge, and a table of refunds has rows for few. A conventional name decides
+//! only between tables that fit equally well, or where none holds a charge.
 
+use mapping::Relation;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -10,15 +11,11 @@ use payments::money::Money;
 
 use super::columns::AmountFit;
 use super::ids::{IdPlace, MAX_PLACES, MAX_SEARCHED_TABLES};
-use super::marks::is_log;
-use super::named_table::{self, MIN_CANDIDATE_SCORE, score_payments_table};
+
 use super::pairs::Pair;
 use crate::ask::Answers;
 use crate::infer::basis::{Basis, Candidate};
-use crate::infer::field;
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::means_any;
-use crate::infer::records::values::response_columns;
+use crate::infer::{conventional, field, records};
 use crate::sample::catalogue::Table;
 use crate::sample::charges::ChargeRequest;
 use crate::sample::place::Place;
@@ -49,9 +46,10 @@ pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
     if sample.charges.provider.is_none() {
         return Ok(Vec::new());
     }
-    let likely = named_table::likely_payment_table_names(&sample.tables, MAX_SEARCHED_TABLES);
+    let mut likely = conventional::likely_payment_tables(&sample.tables);
+    likely.truncate(MAX_SEARCHED_TABLES);
     let glances = Missing::gather(sample.tables.iter().map(|table| {
-        if likely.contains(&table.written) {
+        if likely.contains(&table) {
             return sample.newest_rows(table);
         }
         sample.glance(table)
@@ -60,7 +58,10 @@ pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
     for (table, rows) in sample.tables.iter().zip(glances) {
         let mut places = IdPlace::all(table, rows, &sample.charges);
         places.truncate(MAX_PLACES);
-        if !places.is_empty() && !means_any(&table.name, &[S::Idempotency, S::Outbox]) {
+        if !places.is_empty()
+            && !vocabulary::RECORDS.has_table(&table.name)
+            && !vocabulary::OUTBOX.has_table(&table.name)
+        {
             holders.push(Holder {
                 table: table.clone(),
                 places,
@@ -68,7 +69,7 @@ pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
             });
         }
     }
-    holders.sort_by_cached_key(|holder| Reverse(score_payments_table(&holder.table)));
+    holders.sort_by_cached_key(|holder| (!likely.contains(&&holder.table), holder.table.is_log()));
     holders.truncate(MAX_HOLDERS);
     Ok(holders)
 }
@@ -129,7 +130,7 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
     let choices = Missing::gather(held.iter().map(|held| held.choices(sample)))?;
     let mut choices: Vec<Choice> = choices.into_iter().flatten().collect();
 
-    if let Some(table) = answers.payments_table().and_then(|name| sample.table(name)) {
+    if let Some(table) = answers.table(Relation::Payments, sample) {
         choices.retain(|choice| choice.table.written == table.written);
         let chosen = choices
             .pop()
@@ -139,42 +140,37 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
             ..chosen
         }]);
     }
-    let named = named_table::choose_payments_table(&sample.tables);
-    let is_named =
-        |choice: &Choice| named.is_some_and(|(table, _)| table.written == choice.table.written);
-    let is_sure = named.is_some_and(|(_, basis)| basis == Basis::Proven);
-    for choice in choices
-        .iter_mut()
-        .filter(|choice| is_sure && is_named(choice))
+    let named = conventional::payments_table(&sample.tables);
+    if let Some(table) = named
+        && choices
+            .iter()
+            .all(|choice| choice.table.written != table.written)
+        && !is_contradicted(sample, table, !choices.is_empty())?
     {
-        choice.fit = Fit::Whole;
+        choices.push(Choice::by_name(table, Basis::Guess));
     }
-    if let Some((table, basis)) = named
-        && !choices.iter().any(is_named)
-        && !is_contradicted(sample, table, basis, !choices.is_empty())?
-    {
-        choices.push(Choice::by_name(table, basis));
-    }
+    let standing = |choice: &Choice| {
+        let is_named = vocabulary::PAYMENTS.has_table(&choice.table.name);
+        let holds_most = !choice.charged_rows.is_empty()
+            && (choice.listed == 0 || choice.listed * 4 >= most * 3);
+        (
+            holds_most,
+            choice.fit == Fit::Whole || is_named,
+            is_named,
+            choice.table.status_column().is_some(),
+        )
+    };
     choices.sort_by_cached_key(|choice| {
-        let is_confirmed = is_named(choice) && !choice.charged_rows.is_empty();
         let refers_to_rival = held
             .iter()
             .any(|rival| choice.table.refers_to(&rival.holder.table));
-        Reverse((
-            choice.fit,
-            is_confirmed,
-            score_payments_table(&choice.table),
-            choice.listed,
-            refers_to_rival,
-        ))
+        Reverse((standing(choice), choice.listed, refers_to_rival))
     });
     let mut names = BTreeSet::new();
     choices.retain(|choice| names.insert(choice.table.written.clone()));
-
-    // Where two tables fit equally well and their names do not decide, a person does.
+    // Where two tables fit equally well, a person decides.
     if let [best, second, ..] = choices.as_mut_slice()
-        && best.fit == second.fit
-        && !(is_sure && is_named(best))
+        && standing(best) == standing(second)
     {
         best.basis = Basis::Guess;
     }
@@ -182,26 +178,24 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
 }
 
 /// Whether the provider's charges speak against a table that only its names recommend.
-fn is_contradicted(sample: &Sample, table: &Table, basis: Basis, has_rival: bool) -> Sampled<bool> {
+fn is_contradicted(sample: &Sample, table: &Table, has_rival: bool) -> Sampled<bool> {
     let paid = sample
         .charges
         .listed
         .iter()
         .filter(|listed| listed.is_paid());
     let amounts: Vec<_> = paid.map(|listed| listed.charge.money()).collect();
-    if !has_rival && (basis == Basis::Proven || amounts.len() < CHARGES_CONTRADICTING_A_GUESS) {
+    let is_named = vocabulary::PAYMENTS.has_table(&table.name);
+    if !has_rival && (is_named || amounts.len() < CHARGES_CONTRADICTING_A_GUESS) {
         return Ok(false);
     }
     let rows = sample.newest_rows(table)?;
     if rows.is_empty() {
         return Ok(has_rival);
     }
-    let numbers = table.columns.iter().filter(|column| {
-        column.is_number()
-            && !table.is_foreign_key_column(column)
-            && table.primary_key_column() != Some(column)
-    });
-    let stored = numbers.flat_map(|column| row::distinct_texts(rows, &column.name));
+    let stored = table
+        .number_columns()
+        .flat_map(|column| row::distinct_texts(rows, &column.name));
     let stored: Vec<String> = stored.collect();
     let is_stored = |money: &&Money| {
         stored.iter().any(|number| {
@@ -277,12 +271,15 @@ impl<'h> Held<'h> {
 
         let charges: BTreeSet<&str> = pairs.iter().map(|pair| pair.id()).collect();
         let has_one_row_each = pairs.len() * 2 <= charges.len() * 3;
-        let is_other_kind = is_log(table) || response_columns(table, &self.rows).is_some();
+        let is_other_kind = table.is_log()
+            || records::holds_requests(table)
+            || records::holds_stored_responses(table, &self.rows);
         let is_plausible = !amounts.is_empty()
             || !choices.is_empty()
-            || score_payments_table(table) >= MIN_CANDIDATE_SCORE;
+            || table.amount_column().is_some()
+            || vocabulary::PAYMENTS.has_table(&table.name);
         if has_one_row_each && (has_amount || (is_plausible && !is_other_kind)) {
-            let fit = if has_amount && !is_log(table) {
+            let fit = if has_amount && !table.is_log() {
                 Fit::Whole
             } else {
                 Fit::Nearby

@@ -1,416 +1,426 @@
-//! Finds the link between an idempotency record and its payment: in the catalogue first, then in finished rows.
+//! Finds the link between a record and its payment: a value that both have, and that pairs them one to one.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use chrono::TimeDelta;
+use mapping::ColumnRoleSource;
+use vocabulary as names;
 
 use crate::infer::basis::Basis::{self, Guess, Proven};
-use crate::infer::names::lexicon::WordMeaning as S;
-use crate::infer::names::means_any;
-use crate::infer::names::roles;
-use crate::infer::names::scoring::best_scoring_column;
-use crate::infer::names::{name_meanings, split_name_into_words};
-use crate::infer::proposal::ProposedTableMapping;
-use crate::infer::records::named::mentions_idempotency;
-use crate::infer::records::request_link::{
-    find_order_id_field_in_stored_requests, link_payments_by_order_id,
-};
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
+use crate::infer::basis::Claim;
+use crate::infer::payments::Payments;
+use crate::infer::proposal::{IDEMPOTENCY_KEY_SQL_FIELD, ProposedTableMapping};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table, quote_sql_literal};
 use crate::sample::place::Place;
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
-use mapping::ColumnRoleSource;
 
-/// The number of finished records in which the link is looked for.
-const FINISHED_RECORDS: usize = 50;
+/// The roles of a record by which a payment can name it, the best first. A crash loses the provider's id, and an order
+/// may get a second record later.
+const ROLES: [&str; 5] = ["key", "id", "payment_id", "provider_ref", "order_id"];
 
-/// The minimum length at which an id, such as a UUID, is assumed never to equal another id by chance.
-const MIN_DISTINCTIVE_ID_LENGTH: usize = 16;
+/// The number of a column's values that are looked for inside the keys, and their least length.
+const SEARCHED_VALUES: usize = 20;
+const MIN_LENGTH_INSIDE_KEY: usize = 8;
 
-/// One side of the link between idempotency records and payments: either of the two tables, with its proposed column
-/// mapping.
-pub(crate) struct LinkedTableMapping<'a> {
-    pub(crate) table: &'a Table,
-    pub(crate) relation: &'a mut ProposedTableMapping,
+/// A record is made within this time of its payment.
+const NEAR_THE_PAYMENT: TimeDelta = TimeDelta::minutes(1);
+
+/// A table of records, its sampled rows and its mapping.
+type Side<'a, Mapping> = (&'a Table, &'a [Row], Mapping);
+
+#[derive(Debug, Clone)]
+pub(crate) struct Link {
+    role: &'static str,
+    on_record: ColumnRoleSource,
+    /// The payment's column, and its columns for the scope of a key.
+    column: String,
+    scope: Vec<String>,
+    /// The SQL that builds the record's key from the column, if the two are not equal.
+    built_key: Option<String>,
+    pub basis: Basis,
+    /// The positions of each sampled record and its payment.
+    pairs: Vec<(usize, usize)>,
 }
 
-/// Maps the link from a payment to its idempotency record where constraints or column names show it.
-pub(crate) fn map_key_link_from_catalogue(
-    records: &mut LinkedTableMapping<'_>,
-    payments: &mut LinkedTableMapping<'_>,
-) {
-    map_charge_id_column_on_records(records, payments);
-    let by_key = find_link_by_idempotency_key(records, payments);
-    // A crash loses the provider's id, so even a guessed key goes first. The rows test that guess later.
-    let by_provider_ref = match by_key {
-        Some(_) => None,
-        None => find_link_by_provider_ref(records, payments),
-    };
-    let candidates = [
-        find_link_by_idempotency_row_id(records, payments),
-        by_key,
-        find_link_by_payment_id(records, payments),
-        by_provider_ref,
-    ];
-    // The first that is sure, or else the first.
-    let found = candidates
-        .into_iter()
-        .flatten()
-        .min_by_key(|(_, basis)| std::cmp::Reverse(*basis));
-    if let Some((link, basis)) = found {
-        payments.relation.set_field_mapping("record", link, basis);
-    }
-    let is_by_id = payments
-        .relation
-        .field_mapping_for_role("record")
-        .is_some_and(|link| link.composite_field_part("id").is_some());
-    if let Some(id) = records.table.primary_key_column().filter(|_| is_by_id) {
-        records
-            .relation
-            .set_field_mapping("id", ColumnRoleSource::One(id.name.clone()), Proven);
-    }
-}
-
-/// Maps an idempotency record's column as `provider_ref` if it has the same name as the payment's provider id, such as
-/// `charge_id`. Such a column is not the payment's own id.
-fn map_charge_id_column_on_records(
-    records: &mut LinkedTableMapping<'_>,
-    payments: &LinkedTableMapping<'_>,
-) {
-    let Some(entry) = payments.relation.field_mapping_for_role("provider_ref") else {
-        return;
-    };
-    let column = payments.relation.column("provider_ref");
-    let Some(column) = column.and_then(|name| records.table.column(name)) else {
-        return;
-    };
-    if records.table.is_foreign_key_column(column)
-        || records.relation.column("key") == Some(&column.name)
-    {
-        return;
-    }
-    records.relation.unmap_column(&column.name);
-    records
-        .relation
-        .set_field_mapping("provider_ref", entry.source.clone(), entry.basis);
-}
-
-fn link_via_single_column(role: &str, column: &str) -> ColumnRoleSource {
-    ColumnRoleSource::Parts([(role.to_owned(), vec![column.to_owned()])].into())
-}
-
-/// Finds a link in which the payment stores the idempotency record's surrogate id.
-fn find_link_by_idempotency_row_id(
-    records: &LinkedTableMapping<'_>,
-    payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Basis)> {
-    let id = records.table.primary_key_column()?;
-    if records.relation.column("key") == Some(&id.name) {
-        return None;
-    }
-    let declared = payments.table.columns.iter().find(|column| {
-        payments.table.referenced_column(column, records.table) == Some(id.name.as_str())
-    });
-    let named = payments.table.columns.iter().find(|column| {
-        mentions_idempotency(column)
-            && name_meanings(&column.name).contains(&Some(S::Id))
-            && column.kind() == id.kind()
-            && !payments.table.is_foreign_key_column(column)
-    });
-    let (column, basis) = declared
-        .map(|column| (column, Proven))
-        .or(named.map(|column| (column, Guess)))?;
-    Some((link_via_single_column("id", &column.name), basis))
-}
-
-/// Finds a link in which the payment stores the idempotency record's key, and its scope if it has one.
-fn find_link_by_idempotency_key(
-    records: &LinkedTableMapping<'_>,
-    payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Basis)> {
-    // The key of a store of documents may be an expression.
-    let key = records
-        .relation
-        .column("key")
-        .or(records.relation.has("key").then_some(""))?;
-    let columns = || payments.table.columns.iter();
-    let declared = |name: &str| {
-        columns()
-            .find(|column| payments.table.referenced_column(column, records.table) == Some(name))
-    };
-    let is_client_key = |column: &&CatalogueColumn| {
-        mentions_idempotency(column) && !is_provider_idempotency_key(column)
-    };
-    let same_name = payments
-        .table
-        .column(key)
-        .filter(|column| payments.relation.column("id") != Some(&column.name));
-    let (key_column, mut basis) = declared(key)
-        .or_else(|| columns().find(is_client_key))
-        .map(|column| (column, Proven))
-        .or(same_name.map(|column| (column, Guess)))?;
-    let mut parts = vec![("key".to_owned(), vec![key_column.name.clone()])];
-
-    let scope = records.relation.mapped_values("scope");
-    let mut scope_columns = Vec::new();
-    for name in scope {
-        // Without the whole scope, two tenants' records with the same key would share a payment.
-        let column = declared(name).or(payments.table.column(name)).or_else(|| {
-            basis = Guess;
-            let (guess, _) =
-                best_scoring_column(&roles::KEY_SCOPE_COLUMN_RULES, payments.table, &[])?;
-            (scope.len() == 1).then_some(guess)
-        })?;
-        scope_columns.push(column.name.clone());
-    }
-    if !scope_columns.is_empty() {
-        parts.push(("scope".to_owned(), scope_columns));
-    }
-    Some((ColumnRoleSource::Parts(parts.into_iter().collect()), basis))
-}
-
-/// Whether a column's name says that it holds the idempotency key that was sent to the provider.
-pub(crate) fn is_provider_idempotency_key(column: &CatalogueColumn) -> bool {
-    let name = name_meanings(&column.name);
-    column.kind() != ColumnTypeKind::Whole
-        && matches!(
-            name.as_slice(),
-            [Some(S::Provider), Some(S::Idempotency | S::Key)]
-        )
-}
-
-/// Finds a link in which the idempotency record stores the payment's id.
-fn find_link_by_payment_id(
-    records: &LinkedTableMapping<'_>,
-    payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Basis)> {
-    let column = records
-        .table
-        .column(records.relation.column("payment_id")?)?;
-    let id = payments.table.column(payments.relation.column("id")?)?;
-    let basis = if records.table.referenced_column(column, payments.table) == Some(&id.name) {
-        Proven
-    } else if column.kind() == id.kind() && !records.table.is_foreign_key_column(column) {
-        Guess
-    } else {
-        return None;
-    };
-    Some((link_via_single_column("payment_id", &id.name), basis))
-}
-
-/// Finds a link in which both the idempotency record and the payment store the provider's id of the charge.
-fn find_link_by_provider_ref(
-    records: &LinkedTableMapping<'_>,
-    payments: &LinkedTableMapping<'_>,
-) -> Option<(ColumnRoleSource, Basis)> {
-    let on_record = records
-        .relation
-        .field_mapping_for_role("provider_ref")?
-        .basis;
-    let on_payment = payments
-        .relation
-        .field_mapping_for_role("provider_ref")?
-        .basis;
-    let column = payments.relation.column("provider_ref")?;
-    // Under different names they may be the ids of two providers. Only rows can show that they are the same.
-    (records.relation.column("provider_ref") == Some(column)).then(|| {
-        (
-            link_via_single_column("provider_ref", column),
-            on_record.min(on_payment),
-        )
-    })
-}
-
-/// Whether a link needs no search in the finished records.
-pub(super) fn is_settled(payments: &ProposedTableMapping) -> bool {
-    payments
-        .field_mapping_for_role("record")
-        .is_some_and(|link| {
-            link.basis != Guess
-                || ["key", "id"]
-                    .iter()
-                    .any(|part| link.composite_field_part(part).is_some())
-        })
-}
-
-/// Finds the link in what finished records hold: the payment's id, the provider's id, or the order of their request.
-pub(super) fn find_in_finished_rows(
+pub(super) fn find(
     sample: &Sample,
-    records: &mut LinkedTableMapping<'_>,
-    payments: &mut LinkedTableMapping<'_>,
-) -> Sampled<()> {
-    let rows = sample.newest_rows(records.table)?;
-    let is_done = records
-        .relation
-        .test_states(sample, records.table, rows, &["done"])?;
-    let finished = rows.iter().zip(is_done).filter(|(_, is_done)| *is_done);
-    let finished: Vec<Row> = finished
-        .take(FINISHED_RECORDS)
-        .map(|(row, _)| row.clone())
-        .collect();
-    let candidates = payment_id_candidates(records, &finished);
-    let values: BTreeSet<String> = candidates.iter().flat_map(Place::texts).collect();
-    let mut named = Vec::new();
-    for role in ["id", "provider_ref"] {
-        named.extend_from_slice(payments.rows_with(sample, role, values.clone())?);
+    side: Side<'_, &ProposedTableMapping>,
+    payments: &Payments,
+) -> Sampled<Option<Link>> {
+    let (table, rows, records) = side;
+    let has_rows = !rows.is_empty() && !payments.rows.is_empty();
+    let mut places = Place::all(table, rows);
+    // A cast of a text to JSON would fail every query as soon as one response is not JSON.
+    places.retain(|place| place.is_column() || place.column.kind() == ColumnTypeKind::Json);
+    if !has_rows {
+        places = table.columns.iter().map(Place::empty).collect();
     }
-    infer_idempotency_payment_link(records, payments, &candidates, &finished, &named);
-    if !payments.relation.has("record")
-        && let Some(field) = find_order_id_field_in_stored_requests(records, &finished)
+    let mut links = Vec::new();
+    for column in payments
+        .table
+        .columns
+        .iter()
+        .filter(|column| column.may_be_id())
     {
-        let rows = payments.rows_with(sample, "order_id", field.order_ids())?;
-        link_payments_by_order_id(records, payments, &field, rows);
-    }
-    Ok(())
-}
-
-impl LinkedTableMapping<'_> {
-    fn rows_with<'s>(
-        &self,
-        sample: &'s Sample,
-        role: &str,
-        values: BTreeSet<String>,
-    ) -> Sampled<&'s [Row]> {
-        match self
-            .relation
-            .column(role)
-            .and_then(|name| self.table.column(name))
-        {
-            Some(column) => sample.rows_with(self.table, &[(column, values)]),
-            None => Ok(&[]),
-        }
-    }
-}
-
-/// Returns the columns and response fields of these records whose names suggest the id of a payment or a charge.
-fn payment_id_candidates(records: &LinkedTableMapping<'_>, finished: &[Row]) -> Vec<Place> {
-    let mut places = Place::all(records.table, finished);
-    places.retain(|place| {
-        let column = &place.column;
-        // A text column may hold a response that is not JSON, and one such row would fail every query that casts it.
-        let is_in_response = records.relation.column("response_body") == Some(&column.name)
-            && column.kind() == ColumnTypeKind::Json;
-        let is_key = records.table.primary_key_column() == Some(column)
-            || records.relation.column("key") == Some(&column.name);
-        name_suggests_payment_id(place.name())
-            && if place.is_column() {
-                !is_key
-            } else {
-                is_in_response
+        let own: Vec<Option<String>> = row::texts(&payments.rows, &column.name).collect();
+        for place in &places {
+            let Some(role) = role_of(side, place, payments, column) else {
+                continue;
+            };
+            let mut link = Link::new(role, place, column, pair(place, &own));
+            if role == "key" && link.pairs.is_empty() && has_rows {
+                link.build_key(sample, place, payments, column)?;
             }
-    });
-    places
-}
-
-fn name_suggests_payment_id(name: &str) -> bool {
-    let has = |any: &[S]| means_any(name, any);
-    has(&[
-        S::Id,
-        S::Reference,
-        S::Payment,
-        S::Movement,
-        S::ProviderId,
-        S::ProviderRef,
-    ]) && !has(&[S::Order, S::Basket, S::Customer, S::Tenant, S::Account])
-}
-
-/// Finds the columns that link idempotency records to payments by comparing the values of completed rows, and adds that
-/// link to the proposed table mapping. A certain link is preferred to an uncertain one.
-fn infer_idempotency_payment_link(
-    records: &mut LinkedTableMapping<'_>,
-    payments: &mut LinkedTableMapping<'_>,
-    candidates: &[Place],
-    finished: &[Row],
-    named: &[Row],
-) {
-    let mut found = Vec::new();
-    for (role, payment_role) in [("payment_id", "id"), ("provider_ref", "provider_ref")] {
-        let Some(column) = payments.relation.column(payment_role) else {
-            continue;
-        };
-        for candidate in candidates {
-            let basis = pair_records_with_payments(candidate, column, finished, named)
-                .and_then(|pairs| link_basis(candidate, payment_role, payments.relation, &pairs));
-            found.extend(basis.map(|basis| (basis, role, column, candidate)));
+            let is_declared = place.is_column()
+                && (payments.table.referenced_column(column, table) == Some(place.name())
+                    || table.referenced_column(&place.column, &payments.table)
+                        == Some(&column.name));
+            let basis = if has_rows {
+                link.judge(rows, place, payments, is_declared)
+            } else {
+                link.judge_without_rows(place, is_declared)
+            };
+            let scope = if role == "key" {
+                link.find_scope((table, rows, records), payments)
+            } else {
+                Some(Vec::new())
+            };
+            if let Some((basis, scope)) = basis.zip(scope) {
+                links.push(Link {
+                    scope,
+                    basis,
+                    ..link
+                });
+            }
         }
     }
-    let best = found
-        .into_iter()
-        .min_by_key(|(basis, ..)| std::cmp::Reverse(*basis));
-    let Some((basis, role, column, candidate)) = best else {
-        return;
-    };
-    let link = link_via_single_column(role, column);
-    if candidate.is_column() {
-        records.relation.unmap_column(&candidate.column.name);
-    }
-    records
-        .relation
-        .set_field_mapping(role, candidate.source(), basis);
-    payments.relation.set_field_mapping("record", link, basis);
+    Ok(links.into_iter().min_by_key(|link| {
+        let role = ROLES.iter().position(|role| *role == link.role);
+        (Reverse(link.basis), role, Reverse(link.pairs.len()))
+    }))
 }
 
-/// Pairs each idempotency record with the payment whose id it stores. Returns `None` unless the stored ids are distinct
-/// and at least 90% of them match a payment.
-fn pair_records_with_payments<'r>(
-    candidate: &Place,
-    column: &str,
-    finished: &'r [Row],
-    named: &'r [Row],
-) -> Option<Vec<(&'r Row, &'r Row)>> {
-    let mut values = BTreeSet::new();
+/// Returns the role by which a mapping could say that this place of a record equals this column of a payment.
+fn role_of(
+    (table, _, records): Side<'_, &ProposedTableMapping>,
+    place: &Place,
+    payments: &Payments,
+    column: &CatalogueColumn,
+) -> Option<&'static str> {
+    if place.is_column() && records.column("key") == Some(place.name()) {
+        return Some("key");
+    }
+    if place.is_column() && table.primary_key_column() == Some(&place.column) {
+        return Some("id");
+    }
+    let roles = [
+        ("id", "payment_id"),
+        ("provider_ref", "provider_ref"),
+        ("order_id", "order_id"),
+    ];
+    let mut roles = roles.into_iter();
+    let (_, role) = roles.find(|(own, _)| payments.mapping.column(own) == Some(&column.name))?;
+    Some(role)
+}
+
+/// Pairs each record with every payment that has its value.
+fn pair(place: &Place, own: &[Option<String>]) -> Vec<(usize, usize)> {
+    let mut by_value: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (payment, value) in own.iter().enumerate() {
+        if let Some(value) = value {
+            by_value.entry(value).or_default().push(payment);
+        }
+    }
     let mut pairs = Vec::new();
-    for (position, record) in finished.iter().enumerate() {
-        let Some(value) = candidate.text(position) else {
-            continue;
+    for record in place.values.keys() {
+        let payments = place
+            .text(*record)
+            .and_then(|value| by_value.get(value.as_str()));
+        // Two payments are enough to show that a value is not unique.
+        pairs.extend(
+            payments
+                .into_iter()
+                .flatten()
+                .take(2)
+                .map(|payment| (*record, *payment)),
+        );
+    }
+    pairs
+}
+
+impl Link {
+    fn new(
+        role: &'static str,
+        place: &Place,
+        column: &CatalogueColumn,
+        pairs: Vec<(usize, usize)>,
+    ) -> Self {
+        Self {
+            role,
+            on_record: place.source(),
+            column: column.name.clone(),
+            scope: Vec::new(),
+            built_key: None,
+            basis: Guess,
+            pairs,
+        }
+    }
+
+    /// Libraries often store more than the client's key, such as `POST:/payments:KEY`, or only its hash.
+    fn build_key(
+        &mut self,
+        sample: &Sample,
+        keys: &Place,
+        payments: &Payments,
+        column: &CatalogueColumn,
+    ) -> Sampled<()> {
+        let (text, stored) = (column.text_sql(), keys.distinct_texts());
+        let values = row::texts(&payments.rows, &column.name).flatten();
+        let mut values = values
+            .filter(|value| value.len() >= MIN_LENGTH_INSIDE_KEY)
+            .take(SEARCHED_VALUES);
+        let around = values.find_map(|value| stored.iter().find_map(|key| key.split_once(&value)));
+        let mut forms = Vec::from_iter(around.map(|(before, after)| {
+            let literal = |part: &str| (!part.is_empty()).then(|| quote_sql_literal(part));
+            let parts = [literal(before), Some(text.clone()), literal(after)];
+            parts.into_iter().flatten().collect::<Vec<_>>().join(" || ")
+        }));
+        if names::KEY.has(&column.name) {
+            forms.push(format!("encode(sha256(convert_to({text}, 'UTF8')), 'hex')"));
+            forms.push(format!("md5({text})"));
+        }
+        for sql in forms {
+            let pairs = pair(
+                keys,
+                &sample.evaluate(&payments.table, &payments.rows, &sql)?,
+            );
+            // A prefix with the tenant in it fits only that tenant's payments.
+            if pairs.len() * 10 >= stored.len().min(payments.rows.len()) * 8 {
+                (self.pairs, self.built_key) = (pairs, Some(sql));
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Every serial column counts from 1, so equal numbers need a constraint, or a name and a second value that agrees.
+    fn judge(
+        &self,
+        rows: &[Row],
+        place: &Place,
+        payments: &Payments,
+        is_declared: bool,
+    ) -> Option<Basis> {
+        let records: BTreeSet<usize> = self.pairs.iter().map(|(record, _)| *record).collect();
+        let paired: BTreeSet<usize> = self.pairs.iter().map(|(_, payment)| *payment).collect();
+        // A key may have led to a second payment, which is what an incident looks like.
+        let repeated = self.pairs.len() - records.len().min(paired.len());
+        let allowed = if self.role == "order_id" {
+            0
+        } else {
+            self.pairs.len() / 4
         };
-        let payment = named
-            .iter()
-            .find(|payment| row::column_text(payment, column).as_ref() == Some(&value));
-        pairs.extend(payment.map(|payment| (record, payment)));
-        if !values.insert(value) {
+        if self.pairs.is_empty() || repeated > allowed {
             return None;
         }
+        let is_text = |value: &String| value.parse::<i64>().is_err();
+        let has_second_value = |(record, payment): &(usize, usize)| {
+            let roles = ["provider_ref", "order_id"]
+                .into_iter()
+                .filter(|role| *role != self.role);
+            let own = roles.filter_map(|role| {
+                row::column_text(payments.rows.get(*payment)?, payments.mapping.column(role)?)
+            });
+            let theirs = || rows.get(*record).into_iter().flat_map(Row::values);
+            own.filter(is_text)
+                .any(|value| theirs().any(|stored| row::json_contains_text(stored, &value)))
+        };
+        if is_declared
+            || records
+                .iter()
+                .filter_map(|record| place.text(*record))
+                .all(|value| is_text(&value))
+        {
+            return Some(Proven);
+        }
+        let is_named = match self.role {
+            "payment_id" => {
+                names::PAYMENT_ID.has(place.name())
+                    || (place.path.len() == 1 && names::ID.has(place.name()))
+            }
+            "order_id" => names::ORDER_ID.has(place.name()),
+            _ => false,
+        };
+        let basis = if self.pairs.iter().all(has_second_value) {
+            Proven
+        } else {
+            Guess
+        };
+        (is_named && records.len() * 10 >= place.values.len().min(payments.rows.len()) * 9)
+            .then_some(basis)
     }
-    let mostly_found = pairs.len().saturating_mul(10) >= values.len().saturating_mul(9);
-    (mostly_found && !pairs.is_empty()).then_some(pairs)
-}
 
-/// Returns how certain a proposed link between idempotency records and payments is. Small numeric ids can match by
-/// chance, because every serial column counts from 1, so such a link needs a second value that agrees.
-fn link_basis(
-    candidate: &Place,
-    payment_role: &str,
-    payments: &ProposedTableMapping,
-    pairs: &[(&Row, &Row)],
-) -> Option<Basis> {
-    let is_unmistakable = |(_, payment): &(&Row, &Row)| {
-        let value = payments
-            .column(payment_role)
-            .and_then(|column| row::column_text(payment, column));
-        value.is_some_and(|value| {
-            value.len() >= MIN_DISTINCTIVE_ID_LENGTH || value.parse::<i64>().is_err()
-        })
-    };
-    let has_second_value = |(record, payment): &(&Row, &Row)| {
-        ["provider_ref", "order_id"]
-            .into_iter()
-            .filter(|role| *role != payment_role)
-            .filter_map(|role| row::column_text(payment, payments.column(role)?))
-            .filter(|value| value.parse::<i64>().is_err())
-            .any(|value| {
-                record
-                    .values()
-                    .any(|column| row::json_contains_text(column, &value))
-            })
-    };
-    if pairs
-        .iter()
-        .all(|pair| is_unmistakable(pair) || has_second_value(pair))
-    {
-        return Some(Proven);
+    fn judge_without_rows(&self, place: &Place, is_declared: bool) -> Option<Basis> {
+        if is_declared {
+            return Some(Proven);
+        }
+        let is_named = match self.role {
+            "key" => names::IDEMPOTENCY_KEY.has(&self.column),
+            "payment_id" => names::PAYMENT_ID.has(place.name()),
+            _ => false,
+        };
+        is_named.then_some(Guess)
     }
-    let name = name_meanings(candidate.name());
-    let says_payment = name.contains(&Some(S::Payment)) || name.contains(&Some(S::Movement));
-    let is_plain_id =
-        candidate.path.len() == 1 && split_name_into_words(candidate.name()) == ["id"];
-    (says_payment || is_plain_id).then_some(Guess)
+
+    /// Without the whole scope, two tenants' records with the same key would share a payment.
+    fn find_scope(
+        &self,
+        (_, rows, records): Side<'_, &ProposedTableMapping>,
+        payments: &Payments,
+    ) -> Option<Vec<String>> {
+        let find = |name: &String| {
+            let agrees = |column: &&CatalogueColumn| {
+                let same = self.pairs.iter().filter(|(record, payment)| {
+                    let theirs = rows
+                        .get(*record)
+                        .and_then(|row| row::column_text(row, name));
+                    theirs
+                        == payments
+                            .rows
+                            .get(*payment)
+                            .and_then(|row| row::column_text(row, &column.name))
+                });
+                same.count() * 2 > self.pairs.len()
+            };
+            let named = payments
+                .table
+                .column(name)
+                .filter(|column| self.pairs.is_empty() || agrees(column));
+            Some(
+                named
+                    .or_else(|| payments.table.columns.iter().find(agrees))?
+                    .name
+                    .clone(),
+            )
+        };
+        records.mapped_values("scope").iter().map(find).collect()
+    }
+
+    /// Whether the payments merely refer to the table, as they do to their customers or to the provider's objects.
+    pub(super) fn is_reference(&self, payments: &Payments) -> bool {
+        let role = payments.mapping.field_mapped_to_column(&self.column);
+        self.role == "id" || (self.role == "key" && role.is_some_and(|role| role != "id"))
+    }
+
+    pub(super) fn describe(&self) -> String {
+        format!(
+            "{} of them match a payment by its {}",
+            self.pairs.len(),
+            self.column
+        )
+    }
+
+    /// The claims for the payments.
+    pub fn claims(&self) -> Vec<Claim> {
+        let mut parts = BTreeMap::from([(self.role.to_owned(), vec![self.column.clone()])]);
+        if !self.scope.is_empty() {
+            parts.insert("scope".to_owned(), self.scope.clone());
+        }
+        let built = self
+            .built_key
+            .clone()
+            .map(|sql| Claim::proven(IDEMPOTENCY_KEY_SQL_FIELD, ColumnRoleSource::Sql(sql)));
+        built
+            .into_iter()
+            .chain([Claim::new(
+                "record",
+                ColumnRoleSource::Parts(parts),
+                self.basis,
+            )])
+            .collect()
+    }
+
+    /// Maps the record's side of the link, and tests its order and its time against those of its payment.
+    pub(super) fn complete_records(
+        &self,
+        sample: &Sample,
+        (table, rows, records): Side<'_, &mut ProposedTableMapping>,
+        payments: &Payments,
+    ) -> Sampled<()> {
+        records.basis = records.basis.max(self.basis);
+        records.accept(Claim::new(self.role, self.on_record.clone(), self.basis));
+        let count = |column: &str, own: &[Option<String>], agree: &dyn Fn(&str, &str) -> bool| {
+            let agreeing = self.pairs.iter().filter(|(record, payment)| {
+                let theirs = rows
+                    .get(*record)
+                    .and_then(|row| row::column_text(row, column));
+                let own = own.get(*payment).and_then(Option::as_deref);
+                theirs
+                    .zip(own)
+                    .is_some_and(|(theirs, own)| agree(&theirs, own))
+            });
+            agreeing.count()
+        };
+        if let Some(column) = records.column("order_id")
+            && payments.mapping.has("order_id")
+            && records.is_guess("order_id")
+            && !self.pairs.is_empty()
+        {
+            if count(
+                column,
+                &payments.values(sample, "order_id")?,
+                &|theirs, own| theirs == own,
+            ) > 0
+            {
+                records.prove("order_id");
+            } else {
+                records.remove_field_mapping("order_id");
+            }
+        }
+        let begun = payments.values(sample, "created_at")?;
+        let is_near = |theirs: &str, own: &str| {
+            let times = row::time(Some(theirs), sample.now).zip(row::time(Some(own), sample.now));
+            times.is_some_and(|(theirs, own)| (theirs - own).abs() <= NEAR_THE_PAYMENT)
+        };
+        // A lock is never taken for the creation time, because a resume has to clear it.
+        let mut times = table.columns.iter().filter(|column| {
+            let is_free = match records.column("created_at") {
+                Some(name) => name == column.name,
+                None => records.field_mapped_to_column(&column.name).is_none(),
+            };
+            is_free && column.is_time() && row::texts(rows, &column.name).all(|time| time.is_some())
+        });
+        let created =
+            times.find(|column| count(&column.name, &begun, &is_near) * 2 > self.pairs.len());
+        if let Some(column) = created {
+            records.accept(Claim::proven("created_at", column.source()));
+        } else if let Some(sql) = self
+            .time_of_payment(table, payments)
+            .filter(|_| !records.has("created_at"))
+        {
+            records.set_field_mapping("created_at", ColumnRoleSource::Sql(sql), Guess);
+        }
+        Ok(())
+    }
+
+    /// Returns the subquery for the creation time of the payment that a record `t` is linked with.
+    fn time_of_payment(&self, table: &Table, payments: &Payments) -> Option<String> {
+        let ColumnRoleSource::One(on_record) = &self.on_record else {
+            return None;
+        };
+        if self.built_key.is_some() || !self.scope.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "(SELECT min(p.{}) FROM {} p WHERE p.{} = t.{})",
+            payments
+                .mapping
+                .quoted_column(&payments.table, "created_at")?,
+            payments.table.written,
+            payments.table.column(&self.column)?.written,
+            table.column(on_record)?.written
+        ))
+    }
 }

@@ -18,20 +18,3 @@ fn allowed_values_are_read_from_check() {
         Vec::<String>::new()
     );
 }
-
-#[test]
-fn status_values_are_parsed_from_the_column_comment() {
-    let comment = Some("Status: 0 = pending, 1 = paid (card), 2 = failed".to_owned());
-    let words = CatalogueColumn {
-        comment,
-        ..CatalogueColumn::default()
-    }
-    .values_explained_in_comment();
-    assert_eq!(
-        words
-            .iter()
-            .map(|(word, _)| word.as_str())
-            .collect::<Vec<_>>(),
-        ["0", "1", "2"]
-    );
-}

@@ -1,0 +1,87 @@
+//! A table that may hold idempotency records or orders is mapped if values prove it, and is never dropped silently.
+
+use super::recovery::{assert_has_lines, init};
+use super::shapes::{ORDERS, Shop};
+
+/// Every payment is paid, and no other charge exists.
+async fn healthy(tables: &str) -> Shop {
+    Shop::start(&format!("UPDATE payments SET status = 'succeeded' WHERE id = 7; DELETE FROM payments WHERE id = 8; {tables}")).await
+}
+
+const UPLOADS: &str = "
+    CREATE TABLE calls (token text PRIMARY KEY, request_hash text, response_body jsonb, created_at timestamptz NOT NULL);
+    INSERT INTO calls SELECT md5(id::text), md5('h' || id), '{\"upload\": true}', created_at FROM payments";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_without_a_link_keep_check_from_ok_until_they_are_declined() {
+    let shop = healthy(UPLOADS).await;
+    let text = init(&shop.place);
+    assert!(!text.contains("tables.idempotency_keys]"), "{text}");
+    let ran = shop.place.run(&["check"]);
+    assert!(
+        ran.code == 3 && ran.output.contains("public.calls"),
+        "{ran:?}"
+    );
+    assert_eq!(init(&shop.place), text);
+    shop.edit("undecided_tables = [\"public.calls\"]", "");
+    assert!(!init(&shop.place).contains("undecided_tables"));
+    let ran = shop.place.run(&["check"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_incident_raises_its_alarm_beside_an_undecided_table() {
+    let shop = Shop::start(UPLOADS).await;
+    assert_has_lines(&init(&shop.place), "undecided_tables = [\"public.calls\"]");
+    let ran = shop.place.run(&["check"]);
+    assert_eq!(ran.code, 2, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_link_is_the_column_that_has_the_keys_and_not_the_one_that_is_called_so() {
+    let keys = "ALTER TABLE payments ADD idempotency_key text, ADD origin text;
+        UPDATE payments SET idempotency_key = md5('other' || id), origin = md5(id::text)";
+    let shop = healthy(&format!("{UPLOADS}; {keys}")).await;
+    let text = init(&shop.place);
+    assert_has_lines(
+        &text,
+        "from = \"public.calls\"\nrecord = { key = \"origin\" }",
+    );
+    assert!(!text.contains("undecided_tables"), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_may_share_only_its_order_with_the_payment() {
+    let records = "CREATE TABLE checkouts (request_key text PRIMARY KEY, order_id int NOT NULL, response jsonb, created_at timestamptz NOT NULL);
+        INSERT INTO checkouts SELECT md5(id::text), order_id, CASE WHEN id <> 7 THEN '{}'::jsonb END, created_at FROM payments";
+    let shop = Shop::start(&format!("{ORDERS}; {records}")).await;
+    assert_has_lines(&init(&shop.place), "record = { order_id = \"order_id\" }");
+    let stuck = shop.place.run(&["list", "stuck", "--json"]).json();
+    assert_eq!(stuck["rows"].as_array().unwrap().len(), 1, "{stuck}");
+    assert_eq!(stuck["rows"][0]["payment"], "7", "{stuck}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_that_stuck_rows_have_is_not_lost_in_a_crash() {
+    let records = "CREATE TABLE idempotency_keys (key text PRIMARY KEY, payment_id int REFERENCES payments, response jsonb, created_at timestamptz NOT NULL);
+        INSERT INTO idempotency_keys SELECT md5(id::text), id, CASE WHEN id <= 6 THEN '{}'::jsonb END, created_at FROM payments;
+        INSERT INTO idempotency_keys SELECT md5('early' || g), NULL, NULL, now() - interval '40 minutes' FROM generate_series(1, 30) g";
+    let shop = Shop::start(records).await;
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    assert!(
+        !format!("{ran:?}").contains("only when it finishes"),
+        "{ran:?}"
+    );
+    assert_eq!(ran.code, 0, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_offer_that_was_made_long_ago_is_no_proven_order() {
+    let offers = "CREATE TABLE lessons (id int PRIMARY KEY, price numeric(9, 2), created_at timestamptz);
+        INSERT INTO lessons SELECT 500 + id, amount, created_at - interval '30 days' FROM payments;
+        ALTER TABLE payments ADD lesson_id int REFERENCES lessons; UPDATE payments SET lesson_id = 500 + id";
+    let shop = healthy(offers).await;
+    let text = init(&shop.place);
+    assert_has_lines(&text, "undecided_tables = [\"public.lessons\"]");
+    assert!(!text.contains("\norder_id ="), "{text}");
+}
