@@ -129,6 +129,7 @@ impl DiscoveredDatabase {
             follows_file: answers.has_file(),
             proposal: ProposedDatabaseMapping {
                 reopened: answers.reopened().clone(),
+                are_payments_selected: answers.selects_payments(sample),
                 ..ProposedDatabaseMapping::default()
             },
             ..Self::default()
@@ -149,9 +150,7 @@ impl DiscoveredDatabase {
         self.related.has_stripe_ids = payments.has_stripe_ids;
 
         self.proposal.payments = Some(payments.mapping);
-        self.proposal.refunds = payments
-            .refunds
-            .filter(|_| !answers.declines("refunds.from"));
+
         self.paid_marks = payments.marks;
         self.evidence.extend(payments.evidence);
         self.replace_table(payments.table);

@@ -12,9 +12,7 @@ use crate::infer::hidden_rows::HiddenRows;
 use crate::infer::payments::holders::{self, ChargesByTable};
 use crate::infer::payments::offers::{self, Offer, OfferedRole};
 use crate::infer::payments::table::{self, Choice};
-use crate::infer::payments::{
-    Payments, columns, history::History, ids, marks, other_rows, pairs, status,
-};
+use crate::infer::payments::{Payments, columns, history::History, ids, marks, pairs, status};
 use crate::infer::{
     ChargeComparison, DiscoveredDatabase, buyer, links, orders, outbox, records, zone,
 };
@@ -171,11 +169,7 @@ impl<'s> DatabaseInspector<'s> {
             .infer(|sample| status::find(sample, &payments, answers))
             .await;
         states.apply(&mut payments, answers);
-        let others = reader
-            .infer(|sample| other_rows::find(sample, &payments))
-            .await;
-        payments.refunds = others.refunds;
-        payments.accept(others.only, answers);
+        payments.accept(columns::without_refunds(&payments), answers);
         payments.marks = reader.infer(|sample| marks::find(sample, &payments)).await;
         payments.accept(marks::claims(&payments), answers);
 
@@ -249,7 +243,7 @@ impl<'s> DatabaseInspector<'s> {
     ) {
         let reader = &mut self.reader;
         let links = reader
-            .infer(|sample| links::find(sample, payments, found))
+            .infer(|sample| links::find(sample, payments, found, answers))
             .await;
         payments.accept(links.claims, answers);
         found.links = links.fields;

@@ -31,13 +31,6 @@ use sections::Sections;
 pub const NEW_FILE_HEADER: &str =
     "## Configuration for this database, written by unstuck init. You can edit it.\n";
 
-/// The fields of the table mapping that the links between charge fields and our columns refer to. Inferred links can be
-/// added to an existing table mapping only if it maps these fields as the proposal does.
-const FIELDS_USED_BY_CHARGE_LINKS: &[(&str, &[&str])] = &[
-    ("payments", &["id", "order_id", "provider_key"]),
-    ("orders", &["id", "code"]),
-];
-
 /// The table mapping and the other settings that `unstuck init` adds to a configuration file.
 #[derive(Debug, Clone, Copy)]
 pub struct ProposedConfigSections<'a> {
@@ -63,34 +56,6 @@ pub struct ProposedConfigSections<'a> {
 #[derive(Debug)]
 pub struct MergedConfig {
     pub text: String,
-    /// The proposal for `[finish]`, if it is printed and not written.
-    pub suggestions: String,
-    pub offer: FinishOffer,
-}
-
-/// Where a proposal for `[finish]` goes that is not turned on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FinishOffer {
-    File,
-    Suggestions,
-    Nowhere,
-}
-
-impl MergedConfig {
-    pub fn offer_finish(&mut self, commented: &str) {
-        let place = match self.offer {
-            FinishOffer::File => &mut self.text,
-            FinishOffer::Suggestions => &mut self.suggestions,
-            FinishOffer::Nowhere => return,
-        };
-        place.extend(["\n", commented]);
-    }
-
-    /// `commented` is the proposal as an earlier run would have left it.
-    pub fn turn_on(&mut self, finish: &finish::Finish, commented: &str) -> Result<(), String> {
-        self.text = finish.add_to(&self.text.replace(commented, ""))?;
-        Ok(())
-    }
 }
 
 /// Adds the draft to a configuration's text, or a person's answers to the mapping that it has.
@@ -101,26 +66,19 @@ pub fn merge_into_config(
     text: &str,
     addition: &ProposedConfigSections<'_>,
 ) -> Result<MergedConfig, String> {
-    let ProposedConfigSections {
-        schema,
-        mapping: proposal,
-        ..
-    } = *addition;
-
     let mut document: DocumentMut = text
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
-    let described = schema_section(&mut document, schema)?;
-    let has_finish = described.contains_key("finish") || text.contains(&finish::heading(schema));
+    let described = schema_section(&mut document, addition.schema)?;
+
     let Sections {
         is_new,
-        has_same_tables,
+        takes_links,
         ..
     } = Sections::write(described, addition)?;
-    let links_fit = is_new
-        || charge_links_fit_existing_mapping(get_or_create_section(described, "tables")?, proposal);
+
     extend_list(described, "ignored_tables", addition.ignored_tables)?;
-    if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
+    if let Some((provider, links)) = addition.links.filter(|_| takes_links) {
         provider_section::add_charge_links_setting(
             &mut document,
             provider,
@@ -137,18 +95,7 @@ pub fn merge_into_config(
         append_section(&mut text, comment);
     }
 
-    let offer = if has_finish || !has_same_tables || !proposal.has_writable_payments() {
-        FinishOffer::Nowhere
-    } else if is_new {
-        FinishOffer::File
-    } else {
-        FinishOffer::Suggestions
-    };
-    Ok(MergedConfig {
-        text,
-        suggestions: String::new(),
-        offer,
-    })
+    Ok(MergedConfig { text })
 }
 
 fn schema_section<'d>(
@@ -228,32 +175,6 @@ pub fn append_section(text: &mut String, section: &str) {
     text.push_str(section);
 }
 
-fn charge_links_fit_existing_mapping(tables: &Table, proposal: &ProposedDatabaseMapping) -> bool {
-    let text = |item: Option<&Item>| item.map(|item| item.as_str().map(str::to_owned));
-    FIELDS_USED_BY_CHARGE_LINKS.iter().all(|(name, roles)| {
-        let Some((_, relation)) =
-            table_mappings_to_write(proposal).find(|(known, _)| known == name)
-        else {
-            return true;
-        };
-        let proposed = table_mapping_to_toml(name, relation, proposal);
-        tables.get(name).is_some_and(|existing| {
-            let is_same = |role: &&str| {
-                let is_addable = crate::ask::file::SHOWN_BY_CHARGES.contains(role)
-                    && existing.get(role).is_none();
-                is_addable
-                    || proposed.get(role).is_none()
-                    || text(existing.get(role)) == text(proposed.get(role))
-            };
-            let has_no_other_reference =
-                existing.get("reference").is_none() || is_same(&"reference");
-            is_same_table(existing, &proposed)
-                && roles.iter().all(is_same)
-                && has_no_other_reference
-        })
-    })
-}
-
 fn is_same_table(existing: &Item, proposed: &Table) -> bool {
     let name = |from: Option<&Item>| {
         let from = from?.as_str()?;
@@ -316,13 +237,7 @@ fn table_mappings_to_write(
         .as_ref()
         .map(|relation| ("orders", relation));
 
-    let refunds = proposal
-        .refunds
-        .as_ref()
-        .map(|relation| ("refunds", relation));
-    [payments, orders, records, refunds, outbox]
-        .into_iter()
-        .flatten()
+    [payments, orders, records, outbox].into_iter().flatten()
 }
 
 /// Returns the TOML section `name` of `parent`, and creates it if necessary. The header of a new section is written

@@ -81,7 +81,6 @@ pub const PROVIDER_KEY: Names = Names("provider_idempotency_key");
 pub const CARD_LAST4: Names = Names("card_last4 card_last_four last4");
 pub const REFUNDED_MARK: Names = Names("refunded refunded_at");
 pub const FAILED_MARK: Names = Names("failed_at voided_at canceled_at cancelled_at");
-pub const DUE_AT: Names = Names("due_at due_date scheduled_at");
 
 // Columns of orders.
 pub const ORDER_CODE: Names = Names(

@@ -58,3 +58,9 @@ async fn the_table_with_most_charges_beats_the_one_with_the_conventional_name() 
     let text = draft("CREATE TABLE tills AS SELECT * FROM payments; ALTER TABLE tills ADD PRIMARY KEY (id); DELETE FROM payments WHERE id > 3").await;
     assert_has_lines(&text, "from = \"public.tills\"");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_row_with_a_negative_amount_is_no_payment() {
+    let text = draft("INSERT INTO payments SELECT 9, status, -4, currency, stripe_id, updated_at, updated_at FROM payments WHERE id = 3").await;
+    assert_has_lines(&text, "only = { where = \"(amount < 0) IS NOT TRUE\" }");
+}

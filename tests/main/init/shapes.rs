@@ -185,9 +185,9 @@ async fn a_flag_is_set_and_a_step_that_leaves_it_alone_fails_the_rehearsal() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_row_in_a_ledger_marks_a_payment_as_paid() {
-    for source in ["stripe_id", "'payment:' || id"] {
+    for source in ["stripe_id AS source", "id AS payment_id"] {
         let shop = Shop::start(&format!("ALTER TABLE payments DROP status;
-            CREATE TABLE grants AS SELECT {source} AS source, 10 AS delta, updated_at AS created_at FROM payments WHERE id <= 6")).await;
+            CREATE TABLE grants AS SELECT {source}, 10 AS delta, updated_at AS created_at FROM payments WHERE id <= 6")).await;
         let ran = shop.init_with_finish(1);
         assert!(ran.complained.contains("public.grants"), "{ran:?}");
         assert_eq!(shop.triage("pi_S7")["verdict"], "paid_not_recorded");
@@ -206,25 +206,6 @@ async fn without_any_mark_no_row_counts_as_paid() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_partial_refund_is_read_without_a_currency_and_from_a_negative_row() {
-    for refund in [
-        "CREATE TABLE refunds (id int PRIMARY KEY, payment_id int REFERENCES payments, amount numeric(9, 2), created_at timestamptz);
-         INSERT INTO refunds SELECT 1, id, 4, updated_at FROM payments WHERE id = 3",
-        "INSERT INTO payments SELECT 9, status, -4, currency, stripe_id, updated_at, updated_at FROM payments WHERE id = 3",
-    ] {
-        let shop = Shop::start(refund).await;
-        let mut charges: Vec<Value> = (1..=8).map(charge).collect();
-        for refunded in &mut charges[2..4] { refunded["latest_charge"]["amount_refunded"] = json!(400); }
-        shop.stripe.set_objects(charges);
-        init(&shop.place);
-        let booked = shop.triage("pi_S3");
-        assert_eq!(booked["next"], "tell_customer", "{booked}");
-        let missing = shop.triage("pi_S4");
-        assert_eq!(missing["next"], "hand_over", "{missing}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_names_what_it_cannot_compare() {
     let shop = Shop::start("").await;
     init(&shop.place);
@@ -238,14 +219,6 @@ async fn check_names_what_it_cannot_compare() {
     let ran = shop.place.run(&["check"]);
     let gaps = "not checked: order statuses, refunds, the lease in payments.locked_at.";
     assert!(ran.output.contains(gaps), "{ran:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn instalments_that_are_not_due_are_not_open_payments() {
-    let shop = Shop::start("ALTER TABLE payments ADD due_at timestamptz; UPDATE payments SET due_at = created_at;
-        INSERT INTO payments SELECT 10 + id, 'pending', amount, currency, NULL, created_at, created_at, now() + interval '30 days' FROM payments").await;
-    let ran = shop.place.run(&["init", "--yes"]);
-    assert!(ran.output.contains("CRITICAL: 1 payment "), "{ran:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -376,21 +349,6 @@ async fn only_the_id_of_a_stored_client_secret_is_used() {
     let ran = shop.place.run(&["init", "--yes"]);
     assert!(ran.output.contains("holds 7 of the charges"), "{ran:?}");
     assert!(!ran.output.contains("Yx1"), "{ran:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_table_of_credits_may_hold_the_checkout_ids() {
-    let shop = Shop::start(
-        "ALTER TABLE payments DROP stripe_id;
-        CREATE TABLE credit_transactions (id int PRIMARY KEY, payment_id int REFERENCES payments, session text);
-        INSERT INTO credit_transactions SELECT id, id, 'cs_test_S' || id FROM payments",
-    )
-    .await;
-    let text = init(&shop.place);
-    assert!(
-        text.contains("SELECT c.session FROM public.credit_transactions"),
-        "{text}"
-    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -266,30 +266,6 @@ async fn values_decide_which_column_is_the_providers_and_a_session_is_the_fallba
     finds(tables, expected).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_id_may_be_in_a_child_table_and_the_method_in_a_parent() {
-    let tables = r#"
-        CREATE TABLE payment_methods (id int PRIMARY KEY, name text NOT NULL);
-        CREATE TABLE payments (id int PRIMARY KEY, payment_method_id int NOT NULL REFERENCES payment_methods, amount_cents int NOT NULL,
-          currency text NOT NULL, status text NOT NULL, created bigint NOT NULL);
-        CREATE TABLE gateway_responses (id serial PRIMARY KEY, payment_id int REFERENCES payments, body jsonb);
-        INSERT INTO payment_methods VALUES (1, 'Credit card'), (2, 'Cheque');
-        INSERT INTO payments VALUES (1, 1, 500, 'USD', 'paid', 1700000000), (2, 2, 500, 'USD', 'paid', 1700000000);
-        INSERT INTO gateway_responses (payment_id, body) VALUES (1, '{"charge": {"id": "ch_A1"}}'), (1, '"timeout"')"#;
-    let (database, place) = unmapped_shop(tables).await;
-    let rows = select(
-        &database,
-        &init(&place),
-        &["id", "provider", "provider_ref"],
-    )
-    .await;
-    assert_eq!(
-        rows,
-        [json!([1, "stripe", "ch_A1"]), json!([2, "Cheque", null])]
-    );
-    assert_eq!(place.run(&["check"]).code, 0);
-}
-
 #[tokio::test]
 async fn an_authorisation_at_stripe_is_not_paid_even_before_the_first_capture() {
     let tables = "

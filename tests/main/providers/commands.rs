@@ -1,6 +1,6 @@
 //! What `provider`, `doctor` and the configuration say about the built-in adapters.
 
-use provider::{BUILT_IN_ADAPTERS, built_in_adapter};
+use provider::BUILT_IN_ADAPTERS;
 
 use super::resume::shop;
 use crate::support::command::Place;

@@ -20,6 +20,12 @@ impl Answers {
         self.file.is_some()
     }
 
+    /// Whether the file's payments come from anything but one table.
+    pub fn selects_payments(&self, sample: &Sample) -> bool {
+        self.section(Relation::Payments).is_some()
+            && self.table_in_file(Relation::Payments, sample).is_none()
+    }
+
     fn section(&self, relation: Relation) -> Option<&RelationMapping> {
         self.file.as_ref()?.tables.get(&relation)
     }

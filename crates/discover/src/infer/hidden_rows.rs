@@ -15,12 +15,7 @@ impl HiddenRows {
     /// `hidden` names the tables whose policies may hide rows.
     pub(crate) fn new(found: &DiscoveredDatabase, hidden: Vec<String>) -> Self {
         let mapping = found.table_mapping_for_config_file(None);
-        let mapped = [
-            &found.proposal.payments,
-            &mapping.records,
-            &mapping.refunds,
-            &mapping.outbox,
-        ];
+        let mapped = [&found.proposal.payments, &mapping.records, &mapping.outbox];
         let mut used: Vec<&str> = mapped
             .into_iter()
             .flatten()

@@ -14,6 +14,7 @@ use super::DiscoveredDatabase;
 use super::basis::{Basis, Claim};
 use super::orders::{self, DiscoveredOrderTable};
 use super::payments::Payments;
+use crate::ask::Answers;
 use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
@@ -57,6 +58,7 @@ pub(crate) fn find(
     sample: &Sample,
     payments: &Payments,
     found: &DiscoveredDatabase,
+    answers: &Answers,
 ) -> Sampled<Links> {
     let mut links = Links {
         fields: ChargeFieldLinks::default(),
@@ -69,6 +71,16 @@ pub(crate) fn find(
     }
     let mut candidates = order_candidates(sample, payments, found)?;
     candidates.extend(payment_candidates(sample, payments)?);
+    // A link must not give a role to another column than the file does.
+    candidates.retain(|candidate| match candidate.column {
+        Linked::Mapped(ChargeLinkColumn::OrderCode) => !answers.declines("orders.code"),
+        Linked::Mapped(_) => true,
+        Linked::OfPayment(column) => payments
+            .mapping
+            .column("reference")
+            .is_none_or(|own| own == column.name),
+        Linked::OfOrder(_) => !answers.has_file(),
+    });
     for kind in LinkedIdKind::VARIANTS {
         let of_kind = candidates
             .iter()

@@ -9,7 +9,7 @@ pub(crate) mod ids;
 pub(crate) mod marks;
 
 pub(crate) mod offers;
-pub(crate) mod other_rows;
+
 pub(crate) mod pairs;
 pub(crate) mod provider;
 
@@ -52,8 +52,7 @@ pub(crate) struct Payments {
     pub has_rival_statuses: bool,
     pub pairs: Pairs,
     pub marks: Vec<PaidMark>,
-    /// The mapping of the table's negative rows, if they are its refunds.
-    pub refunds: Option<ProposedTableMapping>,
+
     pub evidence: Vec<String>,
 }
 
@@ -90,7 +89,7 @@ impl Payments {
             has_rival_statuses: false,
             pairs: Pairs::default(),
             marks: Vec::new(),
-            refunds: None,
+
             evidence: Vec::new(),
         })
     }

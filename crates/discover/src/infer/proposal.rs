@@ -79,8 +79,7 @@ pub struct ProposedDatabaseMapping {
     /// configuration file.
     pub orders: Option<ProposedTableMapping>,
 
-    /// The negative rows of the payments' table, if they are its refunds.
-    pub refunds: Option<ProposedTableMapping>,
+    pub(crate) are_payments_selected: bool,
     pub open_tables: Vec<OpenTable>,
     /// The roles, such as `payments.open`, that follow from a person's correction, and that a file therefore gets anew.
     /// `orders.from` stands for the whole table.
@@ -150,30 +149,14 @@ impl ProposedDatabaseMapping {
         }
     }
 
-    /// Whether a resume can write to the payments. It cannot if they are mapped as a SELECT.
+    /// Whether a resume can write to the payments. It cannot if the file maps them as a SELECT.
     pub fn has_writable_payments(&self) -> bool {
-        !self
-            .payments
-            .as_ref()
-            .is_some_and(ProposedTableMapping::is_select)
+        !self.are_payments_selected
     }
 
     pub fn maps_provider_idempotency_key(&self) -> bool {
         let mut relations = self.payments.iter().chain(&self.records);
         relations.any(|relation| relation.field_mapping_for_role("provider_key").is_some())
-    }
-
-    /// Takes a link as answered, together with the roles of the records that it names. They may have been found only for it.
-    pub fn confirm_idempotency_link(&mut self, link: ColumnRoleSource) {
-        if let (ColumnRoleSource::Parts(parts), Some(records)) = (&link, &mut self.records) {
-            let entries = records.entries.iter_mut();
-            for entry in entries.filter(|entry| parts.contains_key(entry.role)) {
-                entry.basis = Basis::Answered;
-            }
-        }
-        if let Some(payments) = &mut self.payments {
-            payments.set_field_mapping("record", link, Basis::Answered);
-        }
     }
 
     /// Removes the link between payments and idempotency records, and unmaps the records' column that was guessed only
@@ -269,12 +252,6 @@ impl ProposedTableMapping {
             return Some(sql.clone());
         }
         self.quoted_column(table, role)
-    }
-
-    /// Whether the mapping's source, `from`, is a SELECT statement instead of a table. Nothing can be written to such a
-    /// source.
-    pub fn is_select(&self) -> bool {
-        self.from.starts_with("SELECT ")
     }
 
     /// Records that the rows or the provider have confirmed a guess.

@@ -15,8 +15,7 @@ pub struct Table {
     pub columns: Vec<CatalogueColumn>,
     pub links: Vec<CatalogueForeignKey>,
     pub indexes: Vec<Index>,
-    /// Whether the database user may read only some of this table's columns.
-    pub is_partly_hidden: bool,
+
     pub storage: Storage,
     /// The columns that hold ids of Stripe's form, as their whole value or inside it. The best comes first.
     #[serde(skip)]

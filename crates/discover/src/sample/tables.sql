@@ -56,7 +56,6 @@ SELECT pg_catalog.json_build_object(
   'rows', GREATEST(r.reltuples, (
     SELECT pg_catalog.sum(GREATEST(p.reltuples, 0)) FROM pg_catalog.pg_inherits i
     JOIN pg_catalog.pg_class p ON p.oid = i.inhrelid WHERE i.inhparent = r.oid)),
-  'is_partly_hidden', NOT pg_catalog.has_table_privilege(r.oid, 'SELECT'),
   'storage', CASE WHEN r.relkind IN ('v', 'f') THEN 'view' WHEN r.relkind = 'p' OR r.relhassubclass THEN 'partitioned' ELSE 'plain' END,
   'columns', c.list,
   'links', COALESCE(k.list, '[]'),

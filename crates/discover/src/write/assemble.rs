@@ -31,11 +31,7 @@ impl DiscoveredDatabase {
                 payments.set_field_mapping("provider", source, Proven);
             }
         }
-        if let Some(negative_rows) = &mut proposal.refunds {
-            let shared = ["amount_unit", "time_zone"].into_iter();
-            let entries = shared.filter_map(|role| payments.field_mapping_for_role(role));
-            negative_rows.entries.extend(entries.cloned());
-        }
+
         if let Some(order) = &self.related.order {
             proposal.orders = order.orders_table_mapping();
             if let Some((orders, basis)) =

@@ -3,8 +3,8 @@
 use toml_edit::{Array, Item, Table, TableLike, value};
 
 use super::{
-    ProposedConfigSections, append_comments, charge_links_fit_existing_mapping, commented,
-    get_or_create_section, is_same_table, table_mapping_to_toml, table_mappings_to_write,
+    ProposedConfigSections, append_comments, commented, get_or_create_section, is_same_table,
+    table_mapping_to_toml, table_mappings_to_write,
 };
 use crate::ask::file::SHOWN_BY_CHARGES;
 use crate::{Basis, ProposedTableMapping};
@@ -14,7 +14,9 @@ pub(super) struct Sections<'a> {
     /// Whether the file had no mapping.
     pub is_new: bool,
     /// Whether the proposal describes the payments and the records of the file.
-    pub has_same_tables: bool,
+    has_same_tables: bool,
+    /// Whether the file may get what the charges show about its rows.
+    pub takes_links: bool,
     not_confirmed: Vec<String>,
 }
 
@@ -25,15 +27,15 @@ impl<'a> Sections<'a> {
     ) -> Result<Self, String> {
         let not_confirmed = words(schema.get("not_confirmed"));
         // A changed mapping has to be installed again, so one that writes gets nothing that nobody asked for.
-        let has_finish = schema.contains_key("finish");
+        let takes_links = !schema.contains_key("finish");
         let tables = get_or_create_section(schema, "tables")?;
         let is_new = !tables.contains_key("payments") && !tables.contains_key("idempotency_keys");
-        let takes_links =
-            !has_finish && charge_links_fit_existing_mapping(tables, addition.mapping);
+
         let mut sections = Self {
             addition,
             is_new,
             has_same_tables: true,
+            takes_links,
             not_confirmed,
         };
         sections.remove_declined(tables);
@@ -51,7 +53,7 @@ impl<'a> Sections<'a> {
             if !is_same_table(existing, &proposed) {
                 sections.has_same_tables &= !["payments", "idempotency_keys"].contains(&name);
             } else if let Some(section) = existing.as_table_like_mut() {
-                sections.add_answers(section, name, relation, &proposed, takes_links);
+                sections.add_answers(section, name, relation, &proposed);
             }
         }
         let open = addition
@@ -61,6 +63,7 @@ impl<'a> Sections<'a> {
             .map(|table| table.name.clone());
         set_list(schema, "not_confirmed", &sections.not_confirmed);
         set_list(schema, "undecided_tables", &open.collect::<Vec<_>>());
+        sections.takes_links &= sections.has_same_tables;
         Ok(sections)
     }
 
@@ -110,13 +113,12 @@ impl<'a> Sections<'a> {
         name: &str,
         relation: &ProposedTableMapping,
         proposed: &Table,
-        takes_links: bool,
     ) {
         for (role, item) in proposed {
             let (full_name, basis) = (format!("{name}.{role}"), basis_of(relation, role));
             let Some(existing) = section.get_mut(role) else {
                 let is_shown =
-                    takes_links && basis == Basis::Proven && SHOWN_BY_CHARGES.contains(&role);
+                    self.takes_links && basis == Basis::Proven && SHOWN_BY_CHARGES.contains(&role);
                 if basis == Basis::Answered || is_shown || self.is_reopened(name, role) {
                     section.insert(role, item.clone());
                     self.note(full_name, basis);

@@ -191,6 +191,26 @@ fn amount(payments: &Payments) -> Vec<Claim> {
     vec![Claim::proven("amount", source).because(evidence), unit]
 }
 
+/// Leaves out rows with a negative amount, which are refunds. Some ledgers give every charge a minus sign, so most rows
+/// with a provider's id have to be positive.
+pub(crate) fn without_refunds(payments: &Payments) -> Option<Claim> {
+    let place = named_place(payments, "amount")?;
+    let has_ids = payments.mapping.has("provider_ref");
+    let rows = place
+        .values
+        .keys()
+        .filter(|row| !has_ids || payments.pairs.id_of(**row).is_some());
+    let is_negative = |row: &&usize| {
+        place
+            .text(**row)
+            .is_some_and(|amount| amount.starts_with('-'))
+    };
+    let are_refunds = place.values.keys().any(|row| is_negative(&row))
+        && rows.clone().filter(is_negative).count() * 2 <= rows.count();
+    let condition = format!("({} < 0) IS NOT TRUE", place.column.written);
+    are_refunds.then(|| Claim::proven("only", ColumnRoleSource::Where(condition)))
+}
+
 fn currency(payments: &Payments) -> Option<Claim> {
     if !payments.mapping.is_unsettled("currency") {
         return None;

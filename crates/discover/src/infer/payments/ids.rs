@@ -1,4 +1,4 @@
-//! Finds the provider's ids by their values: in a column, inside a JSON document, or in a child table.
+//! Finds the provider's ids by their values: in a column, or inside a JSON document.
 //!
 //! Stripe's ids are known by their form. Those of any provider are known if it has listed them, or answers to them.
 
@@ -9,9 +9,8 @@ use vocabulary::{self as names, Topic, mentions};
 use mapping::ColumnRoleSource;
 
 use super::Payments;
-use crate::infer::basis::{Basis, Claim};
+use crate::infer::basis::Claim;
 use crate::infer::conventional;
-use crate::infer::field::{self, ForeignKeyJoin};
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, StripeIdColumn, Table};
 use crate::sample::charges::{ChargeRequest, Charges, SampledCharge};
 use crate::sample::place::Place;
@@ -33,7 +32,7 @@ pub(crate) const MIN_ID_LENGTH: usize = 6;
 /// The maximum number of places that are combined into one expression.
 pub(crate) const MAX_PLACES: usize = 3;
 
-/// The number of tables that their names recommend, and separately of child tables, whose newest rows are searched.
+/// The number of tables with conventional names or columns whose newest rows are searched.
 pub(crate) const MAX_SEARCHED_TABLES: usize = 8;
 
 /// The number of columns about whose values the provider is asked, and the number of values of each.
@@ -260,7 +259,7 @@ pub(crate) struct StoredIds {
 }
 
 pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<StoredIds> {
-    let (table, mapping) = (&payments.table, &payments.mapping);
+    let mapping = &payments.mapping;
     let mut places = IdPlace::among(&payments.places, &sample.charges);
     let named = mapping.column("provider_ref");
     // A service may give its own rows ids that look like Stripe's.
@@ -288,14 +287,7 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<StoredIds> {
             are_stripes: false,
         });
     }
-    let has_values = payments
-        .values(sample, "provider_ref")?
-        .iter()
-        .any(Option::is_some);
-    if has_values {
-        return Ok(StoredIds::default());
-    }
-    find_in_children(sample, table)
+    Ok(StoredIds::default())
 }
 
 /// Reads the id from the best place, and from others that have one in rows where the best has none.
@@ -404,62 +396,6 @@ fn may_hold_ids(payments: &Payments, column: &CatalogueColumn) -> bool {
                 && !payments.table.is_foreign_key_column(column)
         }
     }
-}
-
-/// Looks in the tables that refer to the payments, such as one of gateway responses.
-fn find_in_children(sample: &Sample, table: &Table) -> Sampled<StoredIds> {
-    let children = sample.tables.iter().filter_map(|child| {
-        let mut parents = field::parent_tables(child, &sample.tables).into_iter();
-        let parent = parents.find(|parent| parent.table.written == table.written)?;
-        let has_other_job =
-            names::OUTBOX.has_table(&child.name) || crate::infer::records::holds_requests(child);
-        (!has_other_job).then(|| (child, parent.foreign_key_join()))
-    });
-    for (child, hop) in children.take(MAX_SEARCHED_TABLES) {
-        let rows = sample.newest_rows(child)?;
-        let mut places = IdPlace::all(child, rows, &sample.charges);
-        // A table of refunds names the charges of a few payments, but never a checkout.
-        if mentions(&child.name, &[Topic::Refund]) {
-            places.retain(IdPlace::holds_only_checkouts);
-        }
-
-        if let Some(sql) = newest_id_sql(child, &hop, &places) {
-            return Ok(StoredIds {
-                claim: Some(Claim::new(
-                    "provider_ref",
-                    ColumnRoleSource::Sql(sql),
-                    Basis::Guess,
-                )),
-                are_stripes: places.iter().any(IdPlace::is_stripes),
-            });
-        }
-    }
-    Ok(StoredIds::default())
-}
-
-/// Returns the subquery for the id in a payment's newest child row that has one.
-fn newest_id_sql(child: &Table, hop: &ForeignKeyJoin, places: &[IdPlace]) -> Option<String> {
-    let best = places.first()?;
-    let id = if let ColumnRoleSource::Sql(sql) = with_fallbacks(places)? {
-        sql
-    } else {
-        format!("c.{}", best.place.column.written)
-    };
-    let has_id = if best.is_stripes() {
-        looks_like_provider_id_sql(&format!("({id})"))
-    } else {
-        format!("({id})::text <> ''")
-    };
-    let newest = child
-        .created_column()
-        .or(child.primary_key_column())
-        .map(|column| format!(" ORDER BY c.{} DESC", column.written))
-        .unwrap_or_default();
-    Some(format!(
-        "(SELECT {id} FROM {} c WHERE {} AND {has_id}{newest} LIMIT 1)",
-        child.written,
-        hop.condition_sql("t", "c"),
-    ))
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use super::ids::{IdPlace, MAX_PLACES, MAX_SEARCHED_TABLES};
 use super::pairs::Pair;
 use crate::ask::Answers;
 use crate::infer::basis::{Basis, Candidate};
-use crate::infer::{conventional, field, records};
+use crate::infer::{conventional, records};
 use crate::sample::catalogue::Table;
 use crate::sample::charges::ChargeRequest;
 use crate::sample::place::Place;
@@ -78,19 +78,12 @@ pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
 pub(crate) struct Choice {
     pub table: Table,
     pub basis: Basis,
-    /// Its rows that hold sampled charges, also through a child table.
+    /// Its rows that hold sampled charges.
     pub charged_rows: Vec<Row>,
-    fit: Fit,
+    /// Whether one row has both the charge's id and its amount.
+    has_amount: bool,
     /// The number of the listed paid charges that it holds.
     listed: usize,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fit {
-    /// The id or the amount is in another table or inside a document, or only the names speak for it.
-    Nearby,
-    /// One row has both the charge's id and its amount.
-    Whole,
 }
 
 impl Choice {
@@ -99,7 +92,7 @@ impl Choice {
             table: table.clone(),
             basis,
             charged_rows: Vec::new(),
-            fit: Fit::Nearby,
+            has_amount: false,
             listed: 0,
         }
     }
@@ -127,8 +120,7 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
             held.listed == 0 && held.holder.places.iter().all(IdPlace::holds_only_checkouts);
         !held.pairs.is_empty() && (is_unlisted || held.listed * LEAST_SHARE >= most)
     });
-    let choices = Missing::gather(held.iter().map(|held| held.choices(sample)))?;
-    let mut choices: Vec<Choice> = choices.into_iter().flatten().collect();
+    let mut choices: Vec<Choice> = held.iter().filter_map(Held::choice).collect();
 
     if let Some(table) = answers.table(Relation::Payments, sample) {
         choices.retain(|choice| choice.table.written == table.written);
@@ -155,7 +147,7 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
             && (choice.listed == 0 || choice.listed * 4 >= most * 3);
         (
             holds_most,
-            choice.fit == Fit::Whole || is_named,
+            choice.has_amount || is_named,
             is_named,
             choice.table.status_column().is_some(),
         )
@@ -166,8 +158,7 @@ pub(crate) fn rank(sample: &Sample, holders: &[Holder], answers: &Answers) -> Sa
             .any(|rival| choice.table.refers_to(&rival.holder.table));
         Reverse((standing(choice), choice.listed, refers_to_rival))
     });
-    let mut names = BTreeSet::new();
-    choices.retain(|choice| names.insert(choice.table.written.clone()));
+
     // Where two tables fit equally well, a person decides.
     if let [best, second, ..] = choices.as_mut_slice()
         && standing(best) == standing(second)
@@ -257,65 +248,28 @@ impl<'h> Held<'h> {
         })
     }
 
-    /// Returns the table itself if it has one row for each charge, and its parents that have the charges' amounts.
-    fn choices(&self, sample: &Sample) -> Sampled<Vec<Choice>> {
+    /// Returns the table if it has one row for each charge.
+    fn choice(&self) -> Option<Choice> {
         let table = &self.holder.table;
         let pairs: Vec<&Pair> = self.pairs.iter().collect();
         let places = Place::all(table, &self.rows);
         let amounts = AmountFit::best(table, &places, &pairs);
         let has_amount = amounts.iter().any(|fit| fit.place.is_column());
-        let mut choices = Vec::new();
-        if !has_amount {
-            choices = self.parents_with_amounts(sample, &pairs)?;
-        }
-
         let charges: BTreeSet<&str> = pairs.iter().map(|pair| pair.id()).collect();
         let has_one_row_each = pairs.len() * 2 <= charges.len() * 3;
         let is_other_kind = table.is_log()
             || records::holds_requests(table)
             || records::holds_stored_responses(table, &self.rows);
         let is_plausible = !amounts.is_empty()
-            || !choices.is_empty()
             || table.amount_column().is_some()
-            || vocabulary::PAYMENTS.has_table(&table.name);
-        if has_one_row_each && (has_amount || (is_plausible && !is_other_kind)) {
-            let fit = if has_amount && !table.is_log() {
-                Fit::Whole
-            } else {
-                Fit::Nearby
-            };
-            choices.insert(0, self.choice(table, self.rows.clone(), fit));
-        }
-        Ok(choices)
-    }
-
-    fn parents_with_amounts(&self, sample: &Sample, pairs: &[&Pair]) -> Sampled<Vec<Choice>> {
-        let mut choices = Vec::new();
-        for parent in field::parent_tables(&self.holder.table, &sample.tables) {
-            let rows = parent.parents_of(sample, &self.rows)?.into_iter();
-            let mut rows: Vec<Row> = rows.map(|row| row.cloned().unwrap_or_default()).collect();
-            let places = Place::all(parent.table, &rows);
-            let amounts = AmountFit::best(parent.table, &places, pairs);
-            // A product or a plan has the amount too, but for many charges.
-            let keys: BTreeSet<_> = rows.iter().filter_map(|row| parent.key_of(row)).collect();
-            let charges: BTreeSet<&str> = pairs.iter().map(|pair| pair.id()).collect();
-            if amounts.iter().any(|fit| fit.place.is_column())
-                && keys.len() * 3 >= charges.len() * 2
-            {
-                rows.retain(|row| !row.is_empty());
-                choices.push(self.choice(parent.table, rows, Fit::Nearby));
-            }
-        }
-        Ok(choices)
-    }
-
-    fn choice(&self, table: &Table, charged_rows: Vec<Row>, fit: Fit) -> Choice {
-        Choice {
+            || vocabulary::PAYMENTS.has_table(&table.name)
+            || (table.status_column().is_some() && !table.links.is_empty());
+        (has_one_row_each && (has_amount || (is_plausible && !is_other_kind))).then(|| Choice {
             table: table.clone(),
             basis: Basis::Proven,
-            charged_rows,
-            fit,
+            charged_rows: self.rows.clone(),
+            has_amount: has_amount && !table.is_log(),
             listed: self.listed,
-        }
+        })
     }
 }

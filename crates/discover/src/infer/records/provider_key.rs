@@ -6,8 +6,7 @@ use payments::evidence::ObservedCharge;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation};
 
 use crate::infer::basis::Basis::{self, Proven};
-use crate::sample::row;
-use crate::{DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping};
+use crate::{DiscoveredDatabase, ProposedDatabaseMapping};
 use mapping::ColumnRoleSource;
 
 /// The maximum length of a provider idempotency key for which a template is searched.
@@ -48,34 +47,25 @@ impl ProposedDatabaseMapping {
             .collect()
     }
 
-    /// Sets the template of the provider's idempotency key on the idempotency table's mapping, or on the payments' if
-    /// there is no such table.
+    /// Sets the template of the provider's idempotency key on the table of records, or on the payments if there is none.
     pub fn set_provider_key_template(&mut self, template: String, basis: Basis) {
-        if let Some(relation) = self.reset_provider_key_mapping(PaymentOperationRowKind::Record) {
-            relation.set_field_mapping("provider_key", ColumnRoleSource::Template(template), basis);
-        }
-    }
-
-    /// Removes any earlier guess of `provider_key`, the idempotency key sent to the provider. Returns the mapping of
-    /// the table, payments or idempotency records, in which the new guess belongs.
-    fn reset_provider_key_mapping(
-        &mut self,
-        part: PaymentOperationRowKind,
-    ) -> Option<&mut ProposedTableMapping> {
         for relation in self.payments.iter_mut().chain(&mut self.records) {
             relation.remove_field_mapping("provider_key");
         }
-        if part == PaymentOperationRowKind::Record && self.idempotency_table_if_separate().is_some()
-        {
-            self.records.as_mut()
+        let is_separate = self.idempotency_table_if_separate().is_some();
+        let relation = if is_separate {
+            &mut self.records
         } else {
-            self.payments.as_mut()
+            &mut self.payments
+        };
+        if let Some(relation) = relation {
+            relation.set_field_mapping("provider_key", ColumnRoleSource::Template(template), basis);
         }
     }
 }
 
 impl DiscoveredDatabase {
-    /// Infers the column or template from which the service builds the idempotency key that it sends to the provider,
+    /// Infers the template from which the service builds the idempotency key that it sends to the provider,
     /// adds it to the table mapping, and returns its name. `charges` has the provider's charge for each operation of
     /// `history`.
     pub fn infer_provider_idempotency_key(
@@ -102,44 +92,10 @@ impl DiscoveredDatabase {
                     .collect(),
             })
             .collect();
-        if let Some(template) = find_idempotency_key_template(&names, &examples) {
-            self.proposal
-                .set_provider_key_template(template.clone(), Proven);
-            return Some(template);
-        }
-        let (first, _) = pairs.first()?;
-        let early = [
-            PaymentOperationRowKind::Record,
-            PaymentOperationRowKind::Payment,
-        ]
-        .into_iter()
-        .filter(|part| {
-            *part == PaymentOperationRowKind::Record || !history.inserts_payment_row_on_completion()
-        });
-        let mut columns = early.flat_map(|part| {
-            first
-                .rows
-                .get(&part)
-                .into_iter()
-                .flat_map(|row| row.keys())
-                .map(move |column| (part, column))
-        });
-        let (part, column) = columns.find(|(part, column)| {
-            pairs.iter().all(|(operation, key)| {
-                let value = operation
-                    .rows
-                    .get(part)
-                    .and_then(|own| row::column_text(own, column));
-                value.as_deref() == Some(key)
-            })
-        })?;
-        let relation = self.proposal.reset_provider_key_mapping(part)?;
-        relation.set_field_mapping(
-            "provider_key",
-            ColumnRoleSource::One(column.clone()),
-            Proven,
-        );
-        Some(format!("column {column}"))
+        let template = find_idempotency_key_template(&names, &examples)?;
+        self.proposal
+            .set_provider_key_template(template.clone(), Proven);
+        Some(template)
     }
 }
 
