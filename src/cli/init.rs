@@ -50,17 +50,19 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> Result<Ending, Failure> {
     let store = connect::build_store(settings)?;
-    let setup = InitCommandContext::new(args, common, settings, variable)?;
+    let mut setup = InitCommandContext::new(args, common, settings, variable)?;
     let mut input = std::io::BufReader::new(std::io::stdin());
     let mut answers = setup
         .is_interactive()
         .then_some(PromptInputReader { input: &mut input });
-    if !args.json
-        && !args.no_preset
-        && let Some(outcome) =
-            Box::pin(setup.apply_matching_preset(&store, settings, answers.as_mut(), out)).await?
-    {
-        return Box::pin(summary::conclude(&setup, outcome, answers.as_mut(), out)).await;
+    let mut settings = settings.clone();
+    if settings.mapping.is_none() && !args.json && !args.no_preset {
+        let preset = setup.add_matching_preset(&store, &settings, answers.as_mut(), out);
+        if let Some(text) = Box::pin(preset).await? {
+            settings = setup.resolve_settings(&text)?;
+            setup.start = text;
+            setup.has_finish = true;
+        }
     }
     let mut inspector = Box::pin(DatabaseInspector::open(&store)).await?;
     if args.json {
@@ -70,7 +72,7 @@ pub async fn run(
     }
     inspector.follow_file(settings.mapping.clone());
     let mut search = TableSearch::new(inspector);
-    let mut draft = Box::pin(search.find(&setup, settings, answers.as_mut(), out)).await?;
+    let mut draft = Box::pin(search.find(&setup, &settings, answers.as_mut(), out)).await?;
 
     if let Some(answers) = &mut answers {
         let (adapters, config) = (&draft.providers, &mut draft.base);

@@ -8,7 +8,7 @@ pub mod typed;
 
 pub use tables::{
     OrderAnswer, ask_for_orders, ask_for_payments_table, ask_for_time_zone, ask_how_often_paid,
-    confirm_records,
+    table_named,
 };
 
 use std::io::BufRead;
@@ -38,11 +38,9 @@ impl PromptInputReader<'_> {
         print_wrapped("", &format!("{question} [{proposed}]"), out);
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
-        match line.trim() {
-            reply if read == 0 || reply.eq_ignore_ascii_case(SKIP) => None,
-            "" => Some(proposed.to_owned()),
-            reply => Some(reply.to_owned()),
-        }
+        let typed = line.trim();
+        let reply = if typed.is_empty() { proposed } else { typed };
+        (read > 0 && !reply.eq_ignore_ascii_case(SKIP)).then(|| reply.to_owned())
     }
 
     /// Lists the candidates, and asks until the answer is one of them, "none of these", or a text that `is_allowed` accepts.
@@ -154,7 +152,7 @@ pub(super) fn parse_yes_or_no(reply: &str) -> Option<bool> {
 }
 
 /// What leaves any question without an answer.
-const SKIP: &str = "skip";
+pub const SKIP: &str = "skip";
 
 /// The text that the user types to answer "there is none".
 const USER_INPUT_FOR_NONE: &str = "-";

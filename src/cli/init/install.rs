@@ -10,7 +10,7 @@ use store::options::StoreOptions;
 use store::schema::install::{read_logins, stored_environment};
 
 use super::ask::typed::parse_money;
-use super::ask::{PromptInputReader, parse_yes_or_no};
+use super::ask::{PromptInputReader, SKIP, parse_yes_or_no};
 use super::setup::InitCommandContext;
 use super::show::print_wrapped;
 use crate::cli::install::{self, Grants, INSTALL_URL_VARIABLE, InstallError, Installation};
@@ -21,8 +21,6 @@ const WHICH_OWNER: &str = "To resume payments, the database needs schema unstuck
 
 const WHICH_APPROVER: &str = "Which database user is the approver? That is a second person, who approves large amounts, \
     corrections and statements.";
-
-const LATER: &str = "later";
 
 /// What is to be installed.
 pub struct Request<'r> {
@@ -55,9 +53,10 @@ impl Request<'_> {
         let grants = Grants {
             operator: Some(self.operator.to_owned()),
             approver: self.ask_for_approver(&owner.logins, answers, out),
-            approval_limit: self.ask_for_limit(environment, answers, out),
+            approval_limit: self.ask_for_limit(&settings, answers, out),
         };
-        if !confirm(&settings, environment, &grants, answers, out) {
+        let database = store::postgres::PgStore::new(owner.options.clone()).database_address();
+        if !confirm(&database, &settings, environment, &grants, answers, out) {
             return Ok(false);
         }
         let installation = Installation {
@@ -91,9 +90,9 @@ impl Request<'_> {
         loop {
             let address = match given.take() {
                 Some(address) => address,
-                None => answers.prompt_user(WHICH_OWNER, LATER, out)?,
+                None => answers.prompt_user(WHICH_OWNER, SKIP, out)?,
             };
-            if address == LATER || parse_yes_or_no(&address) == Some(false) {
+            if parse_yes_or_no(&address) == Some(false) {
                 return None;
             }
             match Box::pin(self.connect(&address, settings)).await {
@@ -142,11 +141,11 @@ impl Request<'_> {
 
     fn ask_for_limit(
         &self,
-        environment: &Environment,
+        settings: &Settings,
         answers: &mut PromptInputReader<'_>,
         out: &mut Out<'_>,
     ) -> Option<Money> {
-        if environment.kind != EnvironmentKind::Production {
+        if settings.environment.as_ref()?.kind != EnvironmentKind::Production {
             return None;
         }
         let mut question =
@@ -155,7 +154,9 @@ impl Request<'_> {
         let mut default = "none".to_owned();
         if let Some(limit) = self.suggested_limit {
             question = format!("{question} Nine in ten of your payments are below {limit}.");
-            default = limit.to_string();
+            let limits = &settings.policy.approval_limits;
+            let configured = limits.limit_for_currency(&limit.currency);
+            default = configured.as_ref().unwrap_or(limit).to_string();
         }
         let currency = self.suggested_limit.map(|limit| limit.currency.code());
         answers.ask_until_valid(&question, &default, out, |reply| {
@@ -177,6 +178,7 @@ fn address_for(user: &str, settings: &Settings) -> String {
 
 /// Shows what will change, and asks for the environment's name.
 fn confirm(
+    database: &str,
     settings: &Settings,
     Environment { name, kind }: &Environment,
     grants: &Grants,
@@ -184,7 +186,7 @@ fn confirm(
     out: &mut Out<'_>,
 ) -> bool {
     let mut page = Document::default();
-    page.add_section("In one transaction, init will");
+    page.add_section(format!("In one transaction on {database}, init will"));
     let mut add = |change: String| page.add_item("  - ", change);
     add(format!(
         "install schema unstuck with its roles, its audit log and the functions that write [finish], and name this database {name} ({})",

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use config::settings::Settings;
-use discover::Table;
 use discover::write::{append_section, response_table_section};
 use engine::clock;
 use engine::watch::responses::{
@@ -16,9 +15,8 @@ use rehearsal::footprint::table::names_table;
 use toml_edit::{Array, Value};
 
 use super::ask::typed::parse_command;
-use super::ask::{PromptInputReader, parse_yes_or_no};
+use super::ask::{PromptInputReader, SKIP, parse_yes_or_no};
 use super::draft::ConfigDraft;
-use super::setup::InitCommandContext;
 use super::show::print_wrapped;
 use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
@@ -29,83 +27,47 @@ const WHERE: &str = "Where are your service's 409 and 422 responses logged? Type
 const WHICH_COUNTER: &str =
     "Which counter has the responses of your payment routes, with their status as a label?";
 
-const LATER: &str = "later";
+const NOWHERE: &str =
+    "## No responses are logged. Remove this line to have unstuck init ask for them again.\n";
 
-/// The role under which the file notes that there is no source.
-const DECLINED: &str = "api_requests.from";
-
-pub enum Answer {
-    Section(String),
-    Nowhere,
-    Later,
-}
-
-/// The configuration to which a source is added.
-pub struct Target<'t> {
-    pub setup: &'t InitCommandContext<'t>,
-    pub config: &'t str,
-    pub schema: &'t str,
-    pub tables: &'t [Table],
-}
-
+/// Asks nothing if the configuration has a source, or a person has said that there is none.
 pub async fn add_source_to_draft(
     draft: &mut ConfigDraft<'_>,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), Failure> {
-    if draft.found.declined.contains(DECLINED) {
+    if draft.base.contains(NOWHERE) || source_name(&draft.settings()?).is_some() {
         return Ok(());
     }
-    let target = Target {
-        setup: draft.setup,
-        config: &draft.merged_config_text()?.text,
-        schema: &draft.schema,
-        tables: &draft.found.tables,
-    };
-    match target.ask_for_source(answers, out).await? {
-        Answer::Section(section) => append_section(&mut draft.base, &section),
-        Answer::Nowhere => drop(draft.found.declined.insert(DECLINED.to_owned())),
-        Answer::Later => {}
+    while let Some(reply) = answers.prompt_user(WHERE, SKIP, out) {
+        if parse_yes_or_no(&reply) == Some(false) {
+            draft.base.insert_str(0, NOWHERE);
+            break;
+        }
+        let counted = match draft.source_section(&reply, answers, out) {
+            Ok(section) => draft
+                .count_responses(&section)
+                .await
+                .map(|counts| (section, counts)),
+            Err(why) => Err(why),
+        };
+        match counted {
+            Ok((section, counts)) => {
+                print_wrapped("  ", &format!("Responses: {counts}."), out);
+                append_section(&mut draft.base, &section);
+                break;
+            }
+            Err(why) => {
+                let why = why.trim_end_matches('.');
+                print_wrapped("  ", &format!("That was not kept: {why}."), out);
+            }
+        }
     }
     Ok(())
 }
 
-impl Target<'_> {
-    /// Asks nothing if the configuration has a source.
-    pub async fn ask_for_source(
-        &self,
-        answers: &mut PromptInputReader<'_>,
-        out: &mut Out<'_>,
-    ) -> Result<Answer, Failure> {
-        if source_name(&self.setup.resolve_settings(self.config)?).is_some() {
-            return Ok(Answer::Later);
-        }
-        while let Some(reply) = answers.prompt_user(WHERE, LATER, out) {
-            if reply == LATER {
-                break;
-            }
-            if parse_yes_or_no(&reply) == Some(false) {
-                return Ok(Answer::Nowhere);
-            }
-            let counted = match self.section(&reply, answers, out) {
-                Ok(section) => self.count(&section).await.map(|counts| (section, counts)),
-                Err(why) => Err(why),
-            };
-            match counted {
-                Ok((section, counts)) => {
-                    print_wrapped("  ", &format!("Responses: {counts}."), out);
-                    return Ok(Answer::Section(section));
-                }
-                Err(why) => {
-                    let why = why.trim_end_matches('.');
-                    print_wrapped("  ", &format!("That was not kept: {why}."), out);
-                }
-            }
-        }
-        Ok(Answer::Later)
-    }
-
-    fn section(
+impl ConfigDraft<'_> {
+    fn source_section(
         &self,
         reply: &str,
         answers: &mut PromptInputReader<'_>,
@@ -119,9 +81,9 @@ impl Target<'_> {
                 Value::from(query.ok_or("no counter was named")?)
             ));
         }
-        let mut tables = self.tables.iter();
+        let mut tables = self.found.tables.iter();
         if let Some(table) = tables.find(|table| names_table(reply, &table.written)) {
-            return response_table_section(self.schema, table).map_err(|column| {
+            return response_table_section(&self.schema, table).map_err(|column| {
                 format!("{reply} has no {column}, so map it as `api_requests` yourself")
             });
         }
@@ -142,8 +104,11 @@ impl Target<'_> {
     }
 
     /// Reads a source as the console will, and describes its recent responses.
-    async fn count(&self, section: &str) -> Result<String, String> {
-        let mut config = self.config.to_owned();
+    async fn count_responses(&self, section: &str) -> Result<String, String> {
+        let mut config = self
+            .merged_config_text()
+            .map_err(|failure| failure.why)?
+            .text;
         append_section(&mut config, section);
         let settings = self.setup.resolve_settings(&config);
         let settings = settings.map_err(|failure| failure.why)?;

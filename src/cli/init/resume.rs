@@ -2,7 +2,7 @@
 
 mod off;
 mod questions;
-pub mod resend;
+mod resend;
 mod rows;
 mod terms;
 
@@ -16,7 +16,7 @@ use payments::money::Money;
 use rehearsal::history::RehearsedRecoveryStep::{Adopt, Fail};
 use rehearsal::report::RehearsalReport;
 
-use super::ask::{self, PromptInputReader};
+use super::ask::PromptInputReader;
 use super::draft::ConfigDraft;
 use super::install::suggest_approval_limit;
 use super::search::Lookups;
@@ -27,7 +27,7 @@ use crate::cli::rehearse;
 pub use off::Off;
 use terms::Terms;
 
-pub const SET_UP_NOW: &str = "Set up resuming now? The dashboard works without it.";
+const SET_UP_NOW: &str = "Set up resuming now? The dashboard works without it.";
 
 const CHARGED_NOW: &str = "Customers are charged and not recorded right now.";
 
@@ -122,6 +122,7 @@ pub async fn set_up(
         let terms = Terms {
             search,
             draft,
+            rehearsal: &rehearsal,
             config,
             answers,
             out,
@@ -151,10 +152,16 @@ impl Chooser<'_, '_, '_, '_> {
         let whole = self.proposal.clone();
         self.proposal.drop_unlearned_inserts();
         let mut outcome = Outcome::default();
-        if !self.draft.setup.has_finish {
-            outcome.off = Box::pin(self.choose_way()).await.err();
-        }
         let finish = self.draft.settings()?.mapping.and_then(|own| own.finish);
+        match finish.as_ref().map(|own| &own.application) {
+            None => outcome.off = Box::pin(self.choose_way()).await.err(),
+            Some(Some(step))
+                if step.resend.is_none() && step.command.is_none() && step.event.is_some() =>
+            {
+                Box::pin(self.add_resend(step.event.as_deref())).await?;
+            }
+            Some(_) => {}
+        }
         let can_fail = finish.is_some_and(|own| own.steps.contains_key(&DirectWriteAction::Fail));
         if outcome.off.is_none() && !can_fail {
             outcome.fail_off = Box::pin(self.add_step(Fail)).await.err();
@@ -211,33 +218,19 @@ impl Chooser<'_, '_, '_, '_> {
         if let Some(off) = Off::for_any_finish(self.draft) {
             return Err(off);
         }
-        let (setup, settings) = (self.draft.setup, self.draft.settings()?);
-        let endpoints = resend::find_endpoints(&settings, None, setup.variable, self.out);
-        let endpoints = Box::pin(endpoints).await;
-        if let Some(answers) = &mut self.answers {
-            let Some(handler) = ask::finish::ask_for_handler(&endpoints, answers, self.out) else {
-                return Box::pin(self.add_step(Adopt)).await;
-            };
-            self.chosen
-                .push(Finish::answered(&self.draft.schema, handler));
-            return Ok(());
-        }
-        let off = match Box::pin(self.add_step(Adopt)).await {
-            Err(off) if !matches!(off, Off::NotKnown(_)) && !endpoints.is_empty() => off,
-            added => return added,
-        };
-        if let Some(trial) = resend::unattended_trial(&endpoints, &settings) {
-            let report =
-                rehearse_config(setup, trial.rehearsal(&self.config()?), self.rehearsal).await?;
-            print_doubts(&report, self.out);
-            if let Some(finish) = trial.pass(&report) {
-                self.chosen.push(finish);
+        if self.answers.is_some() {
+            if Box::pin(self.add_resend(None)).await? {
                 return Ok(());
             }
+            return Box::pin(self.add_step(Adopt)).await;
         }
-        let advice = "If a webhook handler records your payments, run unstuck init without --yes.";
-        self.out.print_line(advice);
-        Err(off)
+        let added = Box::pin(self.add_step(Adopt)).await;
+        if matches!(added, Ok(()) | Err(Off::NotKnown(_)))
+            || !Box::pin(self.add_resend(None)).await?
+        {
+            return added;
+        }
+        Ok(())
     }
 }
 

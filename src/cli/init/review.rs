@@ -7,15 +7,15 @@ mod editor;
 
 use std::collections::BTreeSet;
 
-use discover::{Basis, OfferedRole, STATUS_LISTS};
+use discover::{Basis, OfferedRole};
 use document::Document;
-use mapping::{ColumnRoleSource, Relation};
+use mapping::Relation;
 use monitor::store_error::StoreError;
 use payments::record::PaymentRowState;
 use payments::terms::PaidState;
 use payments::undecided::UndecidedPart;
 
-use super::ask::{PromptInputReader, parse_yes_or_no};
+use super::ask::{PromptInputReader, SKIP, parse_yes_or_no};
 use super::draft::ConfigDraft;
 use super::search;
 use super::show::print_wrapped;
@@ -26,23 +26,10 @@ pub use dialogs::Dialog;
 
 const ARE_THEY_REAL: &str = "Are all those older problems real? With yes they raise alarms, and with no you correct the \
     mapping. Until then it is undecided: check is NOT KNOWN, and resuming stays off.";
-const LATER: &str = "later";
 
 const PROMPT: &str = "A number changes that line, e opens the file, and Enter accepts it.";
 const ACCEPT: &str = "Enter";
 const MAX_CANDIDATES: usize = 3;
-
-/// The payments' roles that Enter confirms, beside the lists of statuses. The orders and a mark for "paid" are not among
-/// them, because a resume would rely on them and no rehearsal tests them.
-const ACCEPTED_ROLES: [&str; 7] = [
-    "status",
-    "amount",
-    "amount_unit",
-    "currency",
-    "provider_ref",
-    "created_at",
-    "time_zone",
-];
 
 #[derive(Clone, Copy)]
 enum Reply {
@@ -152,7 +139,8 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(Some(check))
     }
 
-    /// Asks once about each status without a state, and about what marks a payment as paid if nothing does.
+    /// Asks once about each status without a state, what marks a payment as paid if nothing does, and the tables that
+    /// may hold orders or records.
     async fn ask_what_is_open(
         &mut self,
         shown: &Comparison,
@@ -174,6 +162,20 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         {
             Box::pin(self.dialog(Some(shown), answers, out).correct(Line::Status)).await?;
         }
+        for relation in [Relation::Orders, Relation::IdempotencyKeys] {
+            let mut open = self.draft.found.proposal.open_tables.iter();
+            if !open.any(|table| table.relation == relation)
+                || !self.asked.insert(relation.as_str().to_owned())
+            {
+                continue;
+            }
+            let mut dialog = self.dialog(Some(shown), answers, out);
+            if relation == Relation::Orders {
+                Box::pin(dialog.choose_orders(SKIP)).await?;
+            } else {
+                Box::pin(dialog.choose_records()).await?;
+            }
+        }
         Ok(())
     }
 
@@ -185,14 +187,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         out: &mut Out<'_>,
     ) -> bool {
         if self.is_on_trial && !shown.old_problems.is_empty() {
-            let answer = answers.ask_until_valid(ARE_THEY_REAL, LATER, out, |reply| {
-                let answer = parse_yes_or_no(reply);
-                if answer.is_none() && reply != LATER {
-                    return Err("Answer yes, no or later.".to_owned());
-                }
-                Ok(answer)
-            });
-            match answer.flatten() {
+            match answers.confirm(ARE_THEY_REAL, SKIP, out) {
                 Some(true) => self.is_on_trial = false,
                 Some(false) => return false,
                 None => return true,
@@ -204,7 +199,8 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
 
     /// Returns what `check` says then. A file that already writes rows could not be opened as undecided.
     async fn leave_undecided(&mut self) -> Result<FirstCheck, Failure> {
-        if !self.draft.setup.has_finish {
+        let mapping = self.draft.settings()?.mapping;
+        if mapping.is_some_and(|mapping| mapping.finish.is_none()) {
             self.draft.set_undecided([UndecidedPart::Whole].into())?;
         }
         let settings = self.draft.settings()?;
@@ -318,15 +314,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
 
     /// A person has seen these guesses beside their evidence.
     fn accept_guesses(&mut self) {
-        let written = self.draft.proposed_mapping();
         let found = &mut self.draft.found;
-        for entry in written.payments.iter().flat_map(|table| &table.entries) {
-            let is_list = STATUS_LISTS.contains(&entry.role)
-                && matches!(entry.source, ColumnRoleSource::Many(_));
-            if entry.basis == Basis::Guess && (is_list || ACCEPTED_ROLES.contains(&entry.role)) {
-                found.confirm(Relation::Payments, entry.role, entry.source.clone());
-            }
-        }
         found.confirm_names();
         let proposal = &mut found.proposal;
         if let Some(payments) = &mut proposal.payments {

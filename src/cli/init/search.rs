@@ -22,9 +22,6 @@ const REFERENCES: [ChargeLinkColumn; 4] = [
     ChargeLinkColumn::Key,
 ];
 
-/// The optional roles of the payments with which a wrong guess makes every lookup fail.
-const DROPPABLE_GUESSES: [&str; 4] = ["provider", "provider_key", "provider_account", "reference"];
-
 /// The service's finished payments as a draft reads them, and the session that looks them up.
 pub struct Lookups {
     pub session: OperatorSession,
@@ -97,7 +94,8 @@ pub async fn complete(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<
     let lookups = Box::pin(Lookups::try_draft(draft, out)).await?;
     if !lookups.find_the_charges() {
         let unchanged = draft.merged_config_text()?.text;
-        for variant in variants(draft) {
+        for column in REFERENCES {
+            let variant = with_reference(draft, column);
             if variant.merged_config_text().is_ok_and(|own| own.text != unchanged)
                 && let Ok(trial) = Box::pin(Lookups::try_draft(&variant, out)).await
                 && trial.find_the_charges()
@@ -115,26 +113,15 @@ pub async fn complete(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<
     Ok(())
 }
 
-fn variants<'a>(draft: &ConfigDraft<'a>) -> Vec<ConfigDraft<'a>> {
-    let mut variants = Vec::new();
-    for column in REFERENCES {
-        let mut variant = draft.clone();
-        variant.reference = Some(column);
-        let proposal = &mut variant.found.proposal;
-        if column == ChargeLinkColumn::Key
-            && !proposal.maps_provider_idempotency_key()
-            && proposal.provider_key_placeholders().contains(&"{key}")
-        {
-            proposal.set_provider_key_template("{key}".to_owned(), Basis::Proven);
-        }
-        variants.push(variant);
+fn with_reference<'a>(draft: &ConfigDraft<'a>, column: ChargeLinkColumn) -> ConfigDraft<'a> {
+    let mut variant = draft.clone();
+    variant.reference = Some(column);
+    let proposal = &mut variant.found.proposal;
+    if column == ChargeLinkColumn::Key
+        && !proposal.maps_provider_idempotency_key()
+        && proposal.provider_key_placeholders().contains(&"{key}")
+    {
+        proposal.set_provider_key_template("{key}".to_owned(), Basis::Proven);
     }
-    for role in DROPPABLE_GUESSES {
-        let mut variant = draft.clone();
-        if let Some(payments) = &mut variant.found.proposal.payments {
-            payments.remove_field_mapping(role);
-        }
-        variants.push(variant);
-    }
-    variants
+    variant
 }

@@ -16,7 +16,9 @@ pub struct InitCommandContext<'a> {
     pub place: PathBuf,
     /// The text of the configuration file before this run, if the file exists.
     pub before: Option<String>,
-    /// Whether that file has a `[finish]`, to which `init` only adds.
+    /// The text to which `init` adds its sections: that file or the start of a new one, with any preset.
+    pub start: String,
+    /// Whether that text has a `[finish]`, to which `init` only adds.
     pub has_finish: bool,
 }
 
@@ -32,25 +34,22 @@ impl<'a> InitCommandContext<'a> {
             &ConfigSearchLocations::with_default_folders(variable),
         );
         let existing = file.as_deref().filter(|file| file.exists());
+        let before = existing.map(config::read_file_with_limits).transpose()?;
         Ok(Self {
             args,
             common,
             variable,
-            before: existing.map(config::read_file_with_limits).transpose()?,
+            start: before
+                .as_deref()
+                .unwrap_or(write::NEW_FILE_HEADER)
+                .to_owned(),
+            before,
             has_finish: settings
                 .mapping
                 .iter()
                 .any(|mapping| mapping.finish.is_some()),
             place: file.unwrap_or_else(|| PathBuf::from("unstuck.toml")),
         })
-    }
-
-    /// Returns the text to which `init` adds its sections: the existing configuration, or the start of a new file.
-    pub fn base_config_text(&self) -> String {
-        self.before
-            .as_deref()
-            .unwrap_or(write::NEW_FILE_HEADER)
-            .to_owned()
     }
 
     pub fn is_interactive(&self) -> bool {

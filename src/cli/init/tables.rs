@@ -40,7 +40,7 @@ impl<'a> TableSearch<'a> {
         out: &mut Out<'_>,
     ) -> Result<ConfigDraft<'s>, Failure> {
         out.show_activity("Looking for the payments");
-        let mut base = setup.base_config_text();
+        let mut base = setup.start.clone();
         let mut providers = settings.providers.clone();
         // Unless there is exactly one provider, the tables have to say which one to ask.
         let mut found = DiscoveredDatabase::default();
@@ -73,9 +73,12 @@ impl<'a> TableSearch<'a> {
             found = Box::pin(self.inspector.discover()).await;
         }
 
+        let lacks_tables = |found: &DiscoveredDatabase| {
+            let proposal = &found.proposal;
+            settings.mapping.is_none() && proposal.payments.is_none() && proposal.records.is_none()
+        };
         if let Some(answers) = answers
-            && found.proposal.payments.is_none()
-            && found.proposal.records.is_none()
+            && lacks_tables(&found)
             && !found.tables.is_empty()
             && let Some(Choice::Answer(table)) = Box::pin(ask::ask_for_payments_table(
                 &mut self.inspector,
@@ -88,7 +91,7 @@ impl<'a> TableSearch<'a> {
             found.answer_payments_table(Some(&table));
             Box::pin(self.inspector.revise(&mut found)).await;
         }
-        if found.proposal.payments.is_none() && found.proposal.records.is_none() {
+        if lacks_tables(&found) {
             return Err(no_table_failure(&found, adapter.as_ref()));
         }
         row_security::require_visible_rows(&self.inspector, &found, settings, out).await?;

@@ -8,7 +8,7 @@ use super::conversation::{REVIEW, converse};
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use super::shapes::Shop;
 use crate::support::command::Ran;
-use crate::support::stripe::{intent, seconds_ago};
+use crate::support::stripe::{Stripe, intent, seconds_ago};
 
 /// Thirty sales of a week, five hours apart. Sales 31 and 32 are today's incident: charged, and still pending.
 const SOLD: &str = "CREATE TEMP VIEW sold AS SELECT n, 'pi_Sale' || n AS charge, 1000 + 7 * n AS cents,
@@ -363,4 +363,40 @@ async fn a_right_mapping_that_promises_no_search_passes_its_rehearsal() {
     init(&shop.place);
     let ran = shop.place.run(&["rehearse"]);
     assert_eq!(ran.code, 0, "{ran:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_whose_name_contains_anothers_is_compared_as_check_does() {
+    let shop = week_of_sales(&payments("'paid'")).await;
+    init(&shop.place);
+    let abroad = Stripe::start().await;
+    abroad.add(intent("Abroad", 900, "succeeded"));
+    shop.execute(
+        "ALTER TABLE payments ADD account text DEFAULT 'stripe';
+        INSERT INTO payments VALUES (99, 'paid', 900, 'EUR', 'pi_Abroad', now() - interval '41 minutes', 'stripe_eur')",
+    )
+    .await;
+    shop.edit(".payments]\n", ".payments]\nprovider = 'account'\n");
+    let section = format!(
+        "[providers.stripe_eur]\nadapter = 'stripe'\nbase_url = '{}'\n",
+        abroad.url()
+    );
+    shop.edit("[providers.stripe]", &(section + "[providers.stripe]"));
+    let said = shop.place.run(&["rehearse", "--json"]).json();
+    let groups = said["comparison"]["disagreements"].as_array().unwrap();
+    let statuses: Vec<&Value> = groups.iter().map(|group| &group["status"]).collect();
+    assert_eq!(statuses, ["pending"], "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enter_asks_about_a_table_that_may_hold_records_and_does_not_decide_it() {
+    let calls = "CREATE TABLE calls (token text PRIMARY KEY, request_hash text, response_body jsonb, created_at timestamptz NOT NULL);
+        INSERT INTO calls SELECT md5(id::text), md5('h' || id), '{}', created_at FROM payments";
+    let shop = Shop::start(calls).await;
+    let question = "Which table holds the idempotency records";
+    let ran = converse(&shop.place, &[(question, "")]);
+    assert_shows(&ran, "8 keys none could be public.calls");
+    assert!(configuration(&shop.place).contains("undecided_tables"));
+    converse(&shop.place, &[(question, "none")]);
+    assert!(!configuration(&shop.place).contains("calls"));
 }

@@ -93,6 +93,8 @@ async fn a_person_says_how_records_without_a_charge_end() {
             ("Which command", "bin/resume {ref}"),
             ("Which command", "cd /app && bin/resume {key}"),
             ("without a shell", "bin/resume {scope} '{key}'"),
+            ("names the payer", "buyer"),
+            ("was not kept", "user_id"),
             ("be marked as not charged", "yes"),
         ],
     );

@@ -92,12 +92,6 @@ impl Preset {
         }
     }
 
-    /// Returns the start of the comment by which a later run of `init` knows that the table mapping came from this
-    /// preset.
-    pub fn marker_comment(&self) -> String {
-        format!("## From the preset for {}", self.name)
-    }
-
     /// Returns the NAME in this preset's `[schemas.NAME]` heading.
     pub fn schema_name(&self) -> String {
         self.name.to_lowercase().replace(' ', "")
@@ -110,8 +104,8 @@ impl Preset {
         let literal = format!("'{}'", provider.replace('\'', "''"));
         let mapping = self.mapping.replace(MAPPING_HEADING, &heading);
         format!(
-            "{}, made from version {}. You can edit it.{}",
-            self.marker_comment(),
+            "## From the preset for {}, made from version {}. You can edit it.{}",
+            self.name,
             self.version,
             mapping.replace(PROVIDER_PLACEHOLDER, &literal)
         )

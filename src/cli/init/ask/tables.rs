@@ -1,15 +1,15 @@
 //! The questions about tables and columns.
 
 use discover::{
-    Basis, Candidate, DatabaseInspector, DiscoveredDatabase, OrderCandidate, PaidOrderCounts, Table,
+    Candidate, DatabaseInspector, DiscoveredDatabase, OrderCandidate, PaidOrderCounts, Table,
 };
 use mapping::{ColumnRoleSource, Relation};
 use rehearsal::footprint::table::names_table;
 
-use super::{Choice, PromptInputReader, Question, USER_INPUT_FOR_NONE};
+use super::{Choice, PromptInputReader, Question};
 use crate::cli::out::Out;
 
-fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Table> {
+pub fn table_named<'t>(found: &'t DiscoveredDatabase, name: &str) -> Option<&'t Table> {
     found
         .tables
         .iter()
@@ -65,7 +65,7 @@ impl OrderAnswer {
 pub async fn ask_for_orders(
     inspector: &mut DatabaseInspector<'_>,
     found: &DiscoveredDatabase,
-    current: Option<&str>,
+    current: &str,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<OrderAnswer> {
@@ -84,13 +84,13 @@ pub async fn ask_for_orders(
                 .iter()
                 .map(|reference| reference.candidate.clone())
                 .collect::<Vec<_>>(),
-            default: current,
+            default: Some(current),
         };
         let is_allowed = |reply: &str| table_named(found, reply).is_some() || is_expression(reply);
         let Choice::Answer(answer) = answers.choose(&question, is_allowed, out)? else {
             return Some(OrderAnswer::None);
         };
-        if current == Some(&answer) {
+        if current == answer {
             return None;
         }
         let mut offered = references.iter();
@@ -137,38 +137,6 @@ pub fn ask_how_often_paid(
     match answers.choose(&question, |_| false, out)? {
         Choice::Answer(times) => Some(ColumnRoleSource::One(times)),
         Choice::None => None,
-    }
-}
-
-pub fn confirm_records(
-    found: &mut DiscoveredDatabase,
-    answers: &mut PromptInputReader<'_>,
-    out: &mut Out<'_>,
-) {
-    let Some(records) = &mut found.proposal.records else {
-        return;
-    };
-    let key = records.column("key").unwrap_or(USER_INPUT_FOR_NONE);
-    let question = format!(
-        "Are idempotency keys stored in table {}, column {key}?",
-        records.from
-    );
-    // Most unique order ids are no keys, and only the team knows whether this one is.
-    let is_order_id = found.proposal.payments.as_ref().is_some_and(|payments| {
-        payments.from == records.from && payments.column("order_id") == Some(key)
-    });
-    let proposed = if is_order_id { "no" } else { "yes" };
-    match answers.confirm(&question, proposed, out) {
-        Some(true) => {
-            records.basis = Basis::Answered;
-            records.prove("key");
-        }
-        Some(false) => {
-            found.proposal.remove_idempotency_link();
-            found.proposal.records = None;
-            found.declined.insert("idempotency_keys.from".to_owned());
-        }
-        None => {}
     }
 }
 

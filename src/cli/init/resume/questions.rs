@@ -48,9 +48,9 @@ pub async fn ask(
     };
     let before = dialog.draft.merged_config_text()?.text;
     if has_order_candidates {
-        Box::pin(dialog.choose_orders(None)).await?;
+        Box::pin(dialog.choose_orders(ask::SKIP)).await?;
     }
-    if dialog.draft.found.lacks_paid_mark() {
+    if dialog.draft.found.lacks_paid_mark() && dialog.draft.role(Payments, "status").is_none() {
         Box::pin(dialog.correct_paid_mark()).await?;
     }
     if dialog.draft.merged_config_text()?.text != before {

@@ -25,7 +25,11 @@ impl Chooser<'_, '_, '_, '_> {
     }
 
     async fn try_step(&mut self, step: RehearsedRecoveryStep) -> Result<(), Off> {
-        if !self.draft.proposed_mapping().has_writable_payments() {
+        // The history lists no columns of a SELECT.
+        let payments = self.rehearsal.history.tables.get(&Payment);
+        if !self.draft.proposed_mapping().has_writable_payments()
+            || payments.is_some_and(|table| table.columns.is_empty())
+        {
             return Err(Off::NoRow);
         }
         if let Some(off) = Off::for_missing_answers(self.rehearsal) {

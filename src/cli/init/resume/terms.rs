@@ -8,11 +8,14 @@ use mapping::{ColumnRoleSource, Mapping, Relation};
 use store::schema::install::MAX_LAST_SEND_AFTER;
 use toml_edit::{Array, Value};
 
+use super::rehearse_config;
 use crate::cli::init::ask::typed::{parse_command, parse_duration};
 use crate::cli::init::ask::{Choice, PromptInputReader, Question};
 use crate::cli::init::draft::ConfigDraft;
+use crate::cli::init::show::print_wrapped;
 use crate::cli::init::tables::TableSearch;
 use crate::cli::out::{Failure, Out};
+use engine::rehearse::Rehearsal;
 
 const HOW_LONG: &str = "How long can a worker go on with a payment after its lease or its last write? A resume waits that long.";
 
@@ -26,7 +29,7 @@ const WHICH_COMMAND: &str = "A record without a charge can end by a retry. Which
     bin/resume {scope} {key}? It charges the customer, so it must take the lease and send the same key to the provider.";
 
 const WHICH_PAYER: &str = "Many records can be retried at once only if their payers are known, since some may have bought \
-    again. Which column names the payer?";
+    again. Which column or SQL expression names the payer?";
 
 const WHICH_TOTAL: &str = "A retry needs the order's total to see whether other payments have paid it. Which column holds it?";
 
@@ -36,6 +39,7 @@ const LAST_SEND: &str = "How long after its creation can a payment still be sent
 pub(super) struct Terms<'t, 's, 'd, 'i, 'w> {
     pub search: &'t mut TableSearch<'s>,
     pub draft: &'t ConfigDraft<'d>,
+    pub rehearsal: &'t Rehearsal,
     pub config: &'t mut String,
     pub answers: &'t mut PromptInputReader<'i>,
     pub out: &'t mut Out<'w>,
@@ -140,17 +144,24 @@ impl Terms<'_, '_, '_, '_, '_> {
         if !tables
             .any(|table| table.has_column_role("email") || table.has_column_role("customer_id"))
         {
-            let offers = Box::pin(self.search.inspector.offers(OfferedRole::Address)).await;
-            self.ask_for_role(WHICH_PAYER, Relation::Payments, "email", offers)?;
+            let offers = Box::pin(self.search.inspector.offers(OfferedRole::Payer)).await;
+            Box::pin(self.ask_for_role(WHICH_PAYER, Relation::Payments, "customer_id", offers))
+                .await?;
         }
         let orders = mapping.tables.get(&Relation::Orders);
         if orders.is_some_and(|orders| !orders.has_column_role("total")) {
-            self.ask_for_role(WHICH_TOTAL, Relation::Orders, "total", Vec::new())?;
+            Box::pin(self.ask_for_role(
+                WHICH_TOTAL,
+                Relation::Orders,
+                "total",
+                self.draft.found.total_offers(),
+            ))
+            .await?;
         }
         Ok(())
     }
 
-    fn ask_for_role(
+    async fn ask_for_role(
         &mut self,
         text: &str,
         relation: Relation,
@@ -163,22 +174,29 @@ impl Terms<'_, '_, '_, '_, '_> {
             candidates: &candidates,
             default: None,
         };
-        let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| false, self.out)
+        let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| true, self.out)
         else {
             return Ok(());
         };
-        let Some(offer) = offers
-            .into_iter()
-            .find(|one| one.candidate.answer == answer)
-        else {
-            return Ok(());
-        };
+        let offer = offers.iter().find(|one| one.candidate.answer == answer);
+        let source = offer.map_or(ColumnRoleSource::Sql(answer), |one| one.source.clone());
         let correction = Correction {
             relation,
             role,
-            change: Change::Set(offer.source),
+            change: Change::Set(source),
         };
-        self.keep(write::correct(self.config, &self.draft.schema, &correction))
+        let config = write::correct(self.config, &self.draft.schema, &correction);
+        match rehearse_config(self.draft.setup, config.clone(), self.rehearsal).await {
+            Ok(_) => self.keep(config),
+            Err(off) => {
+                print_wrapped(
+                    "  ",
+                    &format!("That was not kept, because {}.", off.reason()),
+                    self.out,
+                );
+                Box::pin(self.ask_for_role(text, relation, role, offers)).await
+            }
+        }
     }
 
     fn ask_about_fence(&mut self, mapping: &Mapping) -> Result<(), Failure> {

@@ -56,7 +56,8 @@ pub async fn candidates_for(
             let orders = search.inspector.order_candidates(&draft.found, None).await;
             return orders.into_iter().map(|one| one.candidate).collect();
         }
-        Line::Payments | Line::Time | Line::Keys => return Vec::new(),
+        Line::Keys => return search.inspector.record_candidates(&draft.found).await,
+        Line::Payments | Line::Time => return Vec::new(),
     };
     let offers = Box::pin(search.inspector.offers(role)).await;
     offers.into_iter().map(|offer| offer.candidate).collect()
@@ -79,8 +80,15 @@ impl Dialog<'_, '_, '_, '_, '_> {
             Line::ChargeId => Box::pin(self.correct_role(OfferedRole::ChargeId)).await?,
             Line::Time => Box::pin(self.correct_time()).await?,
             Line::Keys => {
-                Box::pin(self.correct_keys()).await?;
+                Box::pin(self.choose_records()).await?;
                 Box::pin(self.correct_rows(Relation::IdempotencyKeys, WHICH_RECORDS)).await?;
+                if self
+                    .draft
+                    .role(Relation::IdempotencyKeys, "lease")
+                    .is_some()
+                {
+                    self.ask_for_lease()?;
+                }
             }
         }
         Ok(())
@@ -288,12 +296,12 @@ impl Dialog<'_, '_, '_, '_, '_> {
 
     async fn correct_order(&mut self) -> Result<(), Failure> {
         let current = self.draft.role(Relation::Payments, "order_id");
-        Box::pin(self.choose_orders(current.map(|_| KEEP))).await?;
+        Box::pin(self.choose_orders(current.map_or(ask::SKIP, |_| KEEP))).await?;
         self.ask_how_often_paid()
     }
 
     /// `current` is the answer that keeps the orders as they are.
-    pub async fn choose_orders(&mut self, current: Option<&str>) -> Result<(), Failure> {
+    pub async fn choose_orders(&mut self, current: &str) -> Result<(), Failure> {
         let found = &self.draft.found;
         let asked = ask::ask_for_orders(
             &mut self.search.inspector,
@@ -336,23 +344,36 @@ impl Dialog<'_, '_, '_, '_, '_> {
         }
     }
 
-    async fn correct_keys(&mut self) -> Result<(), Failure> {
-        if self.draft.found.proposal.records.is_none() {
-            let text = "No table of idempotency records is proposed. If your service has one, type e and add its \
-                section, as docs/reference/mapping.md describes it.";
-            print_wrapped("", text, self.out);
-            return Ok(());
-        }
-        ask::confirm_records(&mut self.draft.found, self.answers, self.out);
-        let Some(records) = &self.draft.found.proposal.records else {
-            let link = Correction::of_payments("record", Change::Remove);
-            let table = Correction::of_table(Relation::IdempotencyKeys, Change::Remove);
-            return self.apply(&[link, table]).await;
+    /// Enter decides nothing about a table that is not mapped yet.
+    pub async fn choose_records(&mut self) -> Result<(), Failure> {
+        let found = &self.draft.found;
+        let records = found.proposal.idempotency_table_if_separate();
+        let current = records.map(|records| records.from.clone());
+        let question = Question {
+            text: "Which table holds the idempotency records, with a row for each request to pay? You can also type another table's name.",
+            candidates: &self.search.inspector.record_candidates(found).await,
+            default: Some(current.as_deref().unwrap_or(ask::SKIP)),
         };
-        if records.column("lease").is_none() {
-            return Ok(());
+        let is_table = |name: &str| ask::table_named(found, name).is_some();
+        let table = match self.answers.choose(&question, is_table, self.out) {
+            Some(Choice::Answer(name)) => {
+                ask::table_named(found, &name).map(|own| own.written.clone())
+            }
+            Some(Choice::None) => None,
+            None => return Ok(()),
+        };
+        let mut corrections = Vec::new();
+        if table != current {
+            corrections.push(Correction::of_table(
+                Relation::IdempotencyKeys,
+                Change::ProposeAgain,
+            ));
+            corrections.push(Correction::of_payments("record", Change::ProposeAgain));
         }
-        self.ask_for_lease()
+        let corrected = self.search.correct(self.draft, &corrections, |found| {
+            found.answer_records_table(table.as_deref());
+        });
+        Box::pin(corrected).await
     }
 
     pub fn ask_for_lease(&mut self) -> Result<(), Failure> {
