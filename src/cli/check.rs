@@ -32,6 +32,7 @@ use monitor::outcomes::RecentOutcomes;
 use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
+use payments::finding::FindingKind;
 use payments::money::{MoneyAtRisk, Totals};
 use payments::time::{self};
 use reconcile::is_live_reconciliation_rule;
@@ -285,11 +286,24 @@ impl DatabaseCheckResult {
             "responses": self.snapshot().map(responses::response_counts_json),
             "live_reconciliation": self.snapshot().map(live::live_reconciliation_json),
             "not_at_risk": self.snapshot().and_then(|snapshot| snapshot.set_aside.as_ref()).map(live::no_risk_payment_counts_json),
-            "at_risk": part.assessment.map(|all| money_at_risk_json(&all.at_risk)),
+            "at_risk": part.assessment.map(|all| money_at_risk_json(&money_at_risk(all))),
             "alarms": part.assessment.map(|all| all.alarms.iter().map(alarm).collect::<Value>()),
             "causes": part.assessment.map(|_| self.causes.iter().map(cause).collect::<Value>()),
         })
     }
+}
+
+/// Where no row is open, the charges that no row records are what is at risk, as the status line says.
+fn money_at_risk(assessment: &AlarmAssessment) -> MoneyAtRisk {
+    let mut at_risk = assessment.at_risk.clone();
+    let rule = FindingKind::NotRecorded.rule_id();
+    let mut alarms = assessment.alarms.iter();
+    if at_risk.is_empty()
+        && let Some(alarm) = alarms.find(|alarm| alarm.rule.as_deref() == Some(rule))
+    {
+        at_risk.money.merge(&alarm.money);
+    }
+    at_risk
 }
 
 /// Returns the rules on the database's rows. The comparison with a provider reports on itself.

@@ -70,7 +70,7 @@ pub async fn run(
         out.print_json(&json::proposed_mapping_json(&found.proposal));
         return Ok(Ending::Written);
     }
-    inspector.follow_file(settings.mapping.clone());
+    inspector.follow_file(setup.written_mapping(&setup.start));
     let mut search = TableSearch::new(inspector);
     let mut draft = Box::pin(search.find(&setup, &settings, answers.as_mut(), out)).await?;
 

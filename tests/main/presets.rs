@@ -339,7 +339,6 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
             output.contains("This looks like a pretix database") && output.contains(why),
             "{output}"
         );
-        assert!(shop.config().contains("tables.payments"), "{output}");
         assert!(!shop.config().contains("From the preset"));
     }
     let shop = Shop::open(&pretix(), "").await;

@@ -68,7 +68,12 @@ impl PromptInputReader<'_> {
             } else {
                 String::new()
             };
-            out.print_line(format!("{number:>3}  {answer:width$}  {evidence}").trim_end());
+            let label = format!("{number:>3}  {answer:width$}  ");
+            if evidence.is_empty() || label.len() > MAX_LABEL_WIDTH {
+                out.print_line(format!("{label}{evidence}").trim_end());
+            } else {
+                print_wrapped(&label, evidence, out);
+            }
         }
         out.print_line(&format!("{USER_INPUT_FOR_NONE:>3}  none of these"));
         let default = question.default.unwrap_or(USER_INPUT_FOR_NONE);
@@ -156,6 +161,9 @@ pub const SKIP: &str = "skip";
 
 /// The text that the user types to answer "there is none".
 const USER_INPUT_FOR_NONE: &str = "-";
+
+/// Beside a wider candidate, too little room is left to wrap its evidence.
+const MAX_LABEL_WIDTH: usize = 50;
 
 /// The prompt that follows a list of candidates.
 const BELOW_CANDIDATES: &str = "Your answer";

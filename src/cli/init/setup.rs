@@ -7,6 +7,7 @@ use crate::cli::out::Failure;
 use config::settings::Settings;
 use config::{Config, ConfigSearchLocations};
 use discover::write;
+use mapping::Mapping;
 use pgconnect::EnvVarReader;
 
 pub struct InitCommandContext<'a> {
@@ -70,6 +71,13 @@ impl<'a> InitCommandContext<'a> {
             self.parse_config(text)?,
             self.variable,
         )?)
+    }
+
+    /// Returns the environment's mapping without the roles that the settings imply, such as the only provider.
+    pub fn written_mapping(&self, text: &str) -> Option<Mapping> {
+        let name = self.resolve_settings(text).ok()?.mapping?.name;
+        let mut written = self.parse_config(text).ok()?.schemas.into_iter();
+        written.find(|mapping| mapping.name == name)
     }
 
     pub fn config_left_unchanged_failure(&self, why: &dyn std::fmt::Display) -> Failure {

@@ -148,8 +148,7 @@ impl<'a> TableSearch<'a> {
 
     /// A text from which a whole table has just been taken may have no mapping until the proposal is merged into it.
     pub fn read_file_again(&mut self, draft: &ConfigDraft<'_>) {
-        let settings = draft.setup.resolve_settings(&draft.base).ok();
-        let mapping = settings.and_then(|settings| settings.mapping);
+        let mapping = draft.setup.written_mapping(&draft.base);
         self.inspector.follow_file(mapping);
     }
 }

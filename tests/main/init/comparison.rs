@@ -183,28 +183,20 @@ async fn a_second_table_is_named_and_joined_in_the_editor() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn amounts_net_of_fees_are_doubted_and_corrected_with_an_expression() {
+async fn amounts_net_of_fees_are_corrected_with_an_expression() {
     let net = "; ALTER TABLE payments ADD fee int DEFAULT 30; UPDATE payments SET amount_cents = amount_cents - 30";
     let shop = week_of_sales(&(payments("'paid'") + net)).await;
-    assert_has_lines(&init(&shop.place), "undecided = [\"mapping\"]");
-    assert_eq!(findings(&shop)["other_amount"], Value::Null);
-
-    let answers = [
-        "3",
-        "amount_cents + fees",
-        "",
-        "",
-        "3",
-        "amount_cents + fee",
-        "minor",
-        "",
-        "",
-    ];
-    let ran = init_with_answers(&shop.place, &answers);
-    assert_shows(
-        &ran,
-        "agrees in 0 of 32\nThe mapping is unchanged.\nagrees in 32 of 32",
+    let ran = converse(
+        &shop.place,
+        &[
+            (REVIEW, "3"),
+            ("holds the amount", "amount_cents + fees"),
+            ("The mapping is unchanged", "3"),
+            ("holds the amount", "amount_cents + fee"),
+            ("In which unit", "minor"),
+        ],
     );
+    assert_shows(&ran, "3 amount none\nagrees in 32 of 32");
     assert_eq!(findings(&shop), json!({ "not_recorded": 2 }));
 }
 

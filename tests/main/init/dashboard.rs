@@ -130,5 +130,5 @@ async fn the_console_offers_init_on_a_database_that_it_does_not_know() {
     terminal.wait_for(r"Open the console now\? \[yes\]");
     terminal.raw(b"\r");
     terminal.wait_for("1 Overview");
-    assert_has_lines(&configuration(&place), "from = \"public.transfers\"");
+    assert_has_lines(&configuration(&place), "from = \"public.payments\"");
 }

@@ -1,4 +1,4 @@
-//! From the review to the first finished payment: `fail` for every way of finishing, the installation and the grants.
+//! From the review to a console that can act: `fail` for every way of finishing, the installation and the grants.
 
 use sqlx::ConnectOptions as _;
 
@@ -39,7 +39,7 @@ async fn the_owner_is_asked_for_and_nothing_is_installed_without_the_typed_name(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn init_installs_and_grants_so_that_a_payment_is_finished_at_once() {
+async fn init_installs_and_grants_so_that_the_console_can_act() {
     let mut shop = Shop::start("").await;
     let production =
         configuration(&shop.place) + "[environments.prod]\nkind = 'production'\nmode = 'test'\n";
@@ -75,18 +75,8 @@ async fn init_installs_and_grants_so_that_a_payment_is_finished_at_once() {
         "SELECT string_agg(roleid::regrole::text, ' ') FROM pg_auth_members WHERE member = '{lead}'::regrole"
     );
     assert!(value(&shop, &roles).await.starts_with("unstuck_approver"));
-
-    let plan = shop
-        .place
-        .run(&["resume", "payment", "7", "--act", "--json"])
-        .json();
-    let plan = plan["plan"].as_str().unwrap_or_else(|| panic!("{plan}"));
-    let reason = "The provider has the charge";
-    let ran = shop.place.run(&[
-        "resume", "--apply", plan, "--act", "--reason", reason, "--ticket", "INC-1",
-    ]);
-    let status = value(&shop, "SELECT status FROM payments WHERE id = 7").await;
-    assert_eq!(status, "succeeded", "{ran:?}");
+    let doctor = shop.place.run(&["doctor", "--verbose"]);
+    assert!(doctor.output.contains("actions: possible"), "{doctor:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

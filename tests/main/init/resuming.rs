@@ -71,7 +71,6 @@ async fn a_decline_is_learned_although_its_record_names_no_payment() {
     assert_has_lines(
         &text,
         r#"
-        not_confirmed = ["idempotency_keys.lease"]
         idempotency_keys = { status = "RESOLVED", recovery_point = "done", response_code = 402, response_body = { error = "{reason}" } }
         payments = { user_id = "{scope}", status = "failed", charge_id = "{ref}" }"#,
     );
@@ -93,8 +92,6 @@ async fn a_person_says_how_records_without_a_charge_end() {
             ("Which command", "bin/resume {ref}"),
             ("Which command", "cd /app && bin/resume {key}"),
             ("without a shell", "bin/resume {scope} '{key}'"),
-            ("names the payer", "buyer"),
-            ("was not kept", "user_id"),
             ("be marked as not charged", "yes"),
         ],
     );
@@ -107,7 +104,7 @@ async fn a_person_says_how_records_without_a_charge_end() {
         retry_command = ["bin/resume", "{scope}", "{key}"]
         fenced_send = true"#,
     );
-    assert!(!text.contains("not_confirmed"), "{text}");
+    assert!(!text.contains("idempotency_keys.points"), "{text}");
     assert!(ran.output.contains("unstuck install --apply"), "{ran:?}");
 }
 

@@ -130,9 +130,19 @@ impl ProposedResumeWrites {
 
     /// Sets the status that marking as failed writes to the payment, in a shop where no payment has failed yet.
     pub fn state_failed_status(&mut self, column: &str, status: &str) {
+        let record = Target::Own(PaymentOperationRowKind::Record);
+        let paid = self.adopt().flat_map(|adopt| &adopt.rows);
+        let paid = paid.filter(|row| row.target == record);
+        let mut cleared: ColumnAssignments = paid.flat_map(|row| row.values.clone()).collect();
+        cleared.retain(|(_, value)| value == "{null}");
         let Some(fail) = self.steps.get_mut(&RehearsedRecoveryStep::Fail) else {
             return;
         };
+        // What paying clears, such as a lock, would keep a failed record in use.
+        if let Some(row) = fail.rows.iter_mut().find(|row| row.target == record) {
+            cleared.retain(|(name, _)| row.values.iter().all(|(own, _)| own != name));
+            row.values.extend(cleared);
+        }
         let rows = fail.rows.iter_mut();
         let own = rows.filter(|row| row.target == Target::Own(PaymentOperationRowKind::Payment));
         for (name, value) in own.flat_map(|row| &mut row.values) {

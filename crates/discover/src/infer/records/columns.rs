@@ -78,8 +78,9 @@ pub(crate) fn holds_requests(table: &Table) -> bool {
 
 /// Whether it is worth reading a table's rows to see if they are records.
 pub(super) fn could_hold_records(table: &Table) -> bool {
-    let is_something_else = names::mentions(&table.name, &[Topic::Log, Topic::Refund, Topic::Card])
-        || (table.amount_column().is_some() && count_request_columns(table) < 2);
+    let seems_other = names::mentions(&table.name, &[Topic::Log, Topic::Refund, Topic::Card])
+        || table.amount_column().is_some();
+    let is_something_else = seems_other && count_request_columns(table) < 2;
     holds_requests(table)
         || (!is_something_else
             && table.columns.len() <= MAX_COLUMNS
