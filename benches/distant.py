@@ -25,9 +25,10 @@ from stripe_mock import RESPONSE_SECONDS
 ROUND_TRIP_MS = 60
 MOST_CHECKS = 3
 # The shop's payments a second, by the number of stuck ones.
-SALES_PER_SECOND = {20: 1, 400: 10, 4_000: 100}
+SALES_PER_SECOND = {20: 1, 400: 10, 900: 2, 4_000: 100}
 # Several runs of `check` would compare only the newest part of a larger shop.
-MOST_STUCK_WITH_CHECK = 400
+MOST_STUCK_WITH_CHECK = 900
+MOST_STATEMENTS = 500
 
 
 def run_script(shop: Shop, stuck: Sequence[int]) -> int:
@@ -90,20 +91,27 @@ class Incident:
         self.rows.append([label, *cost])
         return result
 
-    def resume(self, when: str) -> float:
-        """Plans and applies, and returns the seconds of both."""
+    def resume(self, kind: str) -> float:
+        """Plans and applies, in production with an approver, and returns the seconds of all steps."""
         service, count = self.shop.service, len(self.stuck)
-        plan = self.record(f"`resume --all`, {when}", lambda: service.run_json("resume", "--all"))
-        planning = self.seconds
+        plan = self.record("the plan: `resume --all`", lambda: service.run_json("resume", "--all"))
+        seconds = self.seconds
         planned = sum(step["planned"] and step["step"] == "adopt" for step in plan["steps"])
         require(planned == count, f"{planned} of {count} payments were planned: {plan}")
-        self.record(
-            "`resume --apply` of that plan", lambda: service.run_json("resume", "--apply", plan["plan"], *APPLY)
-        )
+        apply = ("resume", "--apply", plan["plan"], *APPLY)
+        if kind == "production":
+            self.record("the request for approval: `resume --apply`", lambda: service.run_json(*apply))
+            seconds += self.seconds
+            require(service.sql("SELECT count(*) FROM unstuck.decision") == "0", "a payment was written unapproved")
+            approve = ("resume", "--approve", plan["plan"], "--act")
+            with service.as_approver():
+                self.record("the approval: `resume --approve`", lambda: service.run_json(*approve))
+            seconds += self.seconds
+        self.record("the run: `resume --apply`", lambda: service.run_json(*apply))
         finished = "status = 'paid' AND stripe_id = replace(id, 'payment-', 'pi_')"
         left = service.sql(f"SELECT count(*) FROM payments WHERE ({finished}) IS NOT TRUE")
         require(left == "0", f"{left} payments were not finished")
-        return planning + self.seconds
+        return seconds + self.seconds
 
     def script(self) -> float:
         """Makes the payments stuck again, runs the script, and returns its seconds."""
@@ -123,37 +131,57 @@ class Incident:
         answer = self.record("`triage ORDER --lookup`", lambda: self.shop.service.run_json(*words))
         require(answer["verdict"] == "paid_not_recorded", f"triage gave the verdict {answer['verdict']}")
 
+    def statements(self) -> None:
+        service, stated = self.shop.service, self.stuck[:MOST_STATEMENTS]
+        lines = "".join(f"payment-{number},pi_{number}\n" for number in stated)
+        Path(service.folder.name, "stated.csv").write_text("payment,charge\n" + lines)
+        words = ("resume", "--stated", "stated.csv")
+        plan = self.record(f"a plan of {len(stated)} statements: `resume --stated`", lambda: service.run_json(*words))
+        planned = sum(step["planned"] for step in plan["steps"])
+        require(planned == len(stated), f"{planned} of {len(stated)} statements were planned")
+
+    def report(self) -> None:
+        report = self.record("`report`", lambda: self.shop.service.run_json("report"))
+        require(report["closed"], "the report is not closed")
+
 
 @contextmanager
-def stage_incident(bench: Bench, count: int) -> Iterator[Incident]:
+def stage_incident(bench: Bench, count: int, kind: str) -> Iterator[Incident]:
     sales = recent_sales(2 * 3600, SALES_PER_SECOND[count])
     stuck = choose_incident(sales, count)
-    with open_shop(bench, sales, ROUND_TRIP_MS, stuck) as shop:
-        shop.service.install()
+    with open_shop(bench, sales, ROUND_TRIP_MS, stuck, kind=kind) as shop:
+        shop.service.install(kind)
         yield Incident(shop, stuck)
 
 
 def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
-    ratio = ""
-    with stage_incident(bench, count) as incident:
+    ratios = ""
+    with stage_incident(bench, count, "production") as incident:
         # unstuck goes first. It lists the newest charges before each batch, and the mock has stopped selling.
-        seconds = incident.resume("without an earlier `check`")
-        if "script" not in skipped:
-            share = seconds / incident.script()
-            ratio = (
-                f"\n\nWithout an earlier `check`, plan and run together take {seconds:.1f} s, "
-                f"which is {share:.2f} of the script's time."
-            )
+        approved = incident.resume("production")
+        script = incident.script() if "script" not in skipped else None
         rows, sold = incident.rows, incident.shop.stripe.sales.count
+    if script:
+        with stage_incident(bench, count, "staging") as incident:
+            alone = incident.resume("staging")
+        ratios = (
+            f"\n\nPlan, request, approval and run together take {approved:.1f} s, which is {approved / script:.2f} "
+            f"of the script's time. Without an approver, plan and run take {alone:.1f} s, or {alone / script:.2f}."
+        )
     if "check" not in skipped and count <= MOST_STUCK_WITH_CHECK:
-        with stage_incident(bench, count) as incident:
+        with stage_incident(bench, count, "production") as incident:
             incident.check("the first `check`")
             incident.check("a repeated `check`")
             incident.triage()
-            incident.resume("after `check`")
+            incident.statements()
+            before = len(incident.rows)
+            incident.resume("production")
+            for row in incident.rows[before:]:
+                row[0] += ", after `check`"
+            incident.report()
             rows += incident.rows
     setting = f"Of {sold:,} payments in two hours, {count:,} are stuck within half an hour."
-    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratio}"
+    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratios}"
 
 
 def measure_sizes(bench: Bench, counts: Sequence[int], skipped: Sequence[str] = ()) -> str:
@@ -162,14 +190,14 @@ def measure_sizes(bench: Bench, counts: Sequence[int], skipped: Sequence[str] = 
 
 
 def measure(bench: Bench) -> Figures:
-    return {"distant": measure_sizes(bench, [20] if bench.small else [400, 4_000])}
+    return {"distant": measure_sizes(bench, [20] if bench.small else [400, 900, 4_000])}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("binary", type=Path, help="the unstuck binary to measure")
     parser.add_argument(
-        "--stuck", nargs="+", type=int, choices=SALES_PER_SECOND, default=[400, 4_000], help="measure only these sizes"
+        "--stuck", nargs="+", type=int, choices=SALES_PER_SECOND, default=[400], help="measure only these sizes"
     )
     parser.add_argument("--skip", nargs="+", choices=["script", "check"], default=[], help="leave these parts out")
     arguments = parser.parse_args()

@@ -5,8 +5,8 @@ import re
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -171,7 +171,8 @@ class Service:
         return self
 
     def __exit__(self, *_: object) -> None:
-        psql(self.bench.server, f"DROP DATABASE {self.name} WITH (FORCE); DROP ROLE {self.name};")
+        roles = f"{self.name}, {self.name}_approver"
+        psql(self.bench.server, f"DROP DATABASE {self.name} WITH (FORCE); DROP ROLE IF EXISTS {roles};")
         self.folder.cleanup()
 
     def sql(self, sql: str) -> str:
@@ -198,12 +199,29 @@ class Service:
         require(result.stdout.startswith("{"), f"unstuck {arguments[0]} failed: {result.stdout}{result.stderr}")
         return json.loads(result.stdout)
 
-    def install(self) -> None:
-        """Installs schema unstuck, and makes the database user an operator."""
-        result, _ = self.run("install", "--apply", "--kind", "staging", "--environment", "staging")
-        roles = re.findall(r"GRANT (unstuck_operator\w*)", result.stdout)
+    def install(self, kind: str = "staging") -> None:
+        """Installs schema unstuck, makes the database user an operator, and adds an approver."""
+        result, _ = self.run("install", "--apply", "--kind", kind, "--environment", kind)
+        roles = re.findall(r"GRANT unstuck_operator(\w*)", result.stdout)
         require(bool(roles), f"unstuck install failed: {result.stdout}{result.stderr}")
-        self.sql(f"GRANT {roles[0]} TO {self.name}")
+        self.sql(f"""
+            GRANT unstuck_operator{roles[0]} TO {self.name};
+            CREATE ROLE {self.name}_approver LOGIN IN ROLE unstuck_approver{roles[0]}
+        """)
+
+    @contextmanager
+    def as_approver(self) -> Iterator[None]:
+        """Runs commands as another person, with a database user and a state folder of her own."""
+        operator = self.variables
+        self.variables = operator | {
+            "HOME": tempfile.mkdtemp(dir=self.folder.name),
+            "UNSTUCK_DATABASE_URL": self.address(f"{self.name}_approver", urlsplit(self.user_address).port),
+            "UNSTUCK_OPERATOR": "approver",
+        }
+        try:
+            yield
+        finally:
+            self.variables = operator
 
     def forget_state(self) -> None:
         """Makes the next command start without the state that earlier ones saved."""

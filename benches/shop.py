@@ -82,10 +82,16 @@ def choose_incident(sales: Sales, count: int) -> Sequence[int]:
 
 @contextmanager
 def open_shop(
-    bench: Bench, sales: Sales, round_trip_ms: int, stuck: Sequence[int], missing: Sequence[int] = ()
+    bench: Bench,
+    sales: Sales,
+    round_trip_ms: int,
+    stuck: Sequence[int],
+    missing: Sequence[int] = (),
+    kind: str = "staging",
 ) -> Iterator[Shop]:
     """Stripe has charged every sale. The payments `stuck` are still pending, and `missing` have no row."""
-    schema = Schema(TABLE, MAPPING + (ROOT / "examples/payments-only/finish.toml").read_text())
+    mapping = MAPPING.replace("staging", kind)
+    schema = Schema(TABLE, mapping + (ROOT / "examples/payments-only/finish.toml").read_text())
     with (
         StripeMock(sales) as stripe,
         DelayProxy(urlsplit(bench.server).port or 5432, round_trip_ms) as proxy,

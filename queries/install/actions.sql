@@ -90,7 +90,7 @@ BEGIN
   ELSIF t.status <> 'processing' AND NOT (t.status = 'done' AND unstuck.corrects_final(o)) THEN
     outcome := 'refused';
     why := 'The record is already done, so there is nothing to resume.';
-  ELSIF t.locked_until > pg_catalog.clock_timestamp() AND NOT unstuck.own_hold(o, t) THEN
+  ELSIF (t.locked_until > pg_catalog.clock_timestamp()) IS TRUE AND NOT unstuck.own_hold(o, t) THEN
     outcome := 'refused';
     why := pg_catalog.format('%s holds the lease until %s and may be working on this payment. Wait until then, and look it up again.',
       coalesce(t.locked_by, 'Somebody'), unstuck.shown_time(t.locked_until));
@@ -311,20 +311,28 @@ $body$;
 -- limits the start of a run. Once one approval is used, the others last for approval_wait_s, however
 -- slow the provider is. A step that rests on the absence of a charge gets two minutes at most. An approval to retry ends as soon as
 -- any retry contradicts its plan, as by making two charges, because the approver did not know that.
+-- The requests are read in subqueries, so that each search stops at its first row. As a join, it reads the whole plan for each payment.
 CREATE OR REPLACE FUNCTION unstuck.approval_valid_until(r unstuck.approval_request, d unstuck.approval_decision)
 RETURNS timestamptz
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
-  SELECT least(greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
-    (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
-     WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
-     ORDER BY x.at DESC LIMIT 1),
-    (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
-     WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
-     LIMIT 1)
-  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END, (
-    SELECT pg_catalog.min(x.at) FROM unstuck.action_log x
-    WHERE r.action = 'hand_back' AND x.result = 'contradicted' AND x.at >= d.at AND x.data ->> 'step' = 'hand_back'))
-  FROM unstuck.limits l
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+BEGIN
+  RETURN (
+    SELECT least(greatest(d.at, CASE WHEN r.reason LIKE '% [plan %]' THEN least(d.at + interval '1 second' * l.approval_wait_s, greatest(
+      (SELECT x.at FROM unstuck.approval_decision x
+       WHERE x.at >= d.at AND (
+         SELECT x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role FROM unstuck.approval_request q WHERE q.id = x.request)
+       ORDER BY x.at DESC LIMIT 1),
+      (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x
+       WHERE x.at >= d.at AND (
+         SELECT NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role FROM unstuck.approval_request q WHERE q.id = x.request)
+       ORDER BY x.at DESC LIMIT 1)
+    )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END, (
+      SELECT pg_catalog.min(x.at) FROM unstuck.action_log x
+      WHERE r.action = 'hand_back' AND x.result = 'contradicted' AND x.at >= d.at AND x.data ->> 'step' = 'hand_back'))
+    FROM (SELECT v.approval_wait_s, v.act_window_s FROM unstuck.limits v LIMIT 1) l
+  );
+END
 $body$;
 
 -- Checks the approval. One is always required for an action that may lead to a charge or that fails

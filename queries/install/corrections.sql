@@ -13,9 +13,11 @@ $body$;
 
 -- Whether a call or a stored plan names a correction of a payment that is final.
 CREATE OR REPLACE FUNCTION unstuck.corrects_final(o jsonb) RETURNS boolean
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT (unstuck.correction(o) IN ('failed_row', 'waiting_order')) IS TRUE
+BEGIN
+  RETURN (unstuck.correction(o) IN ('failed_row', 'waiting_order')) IS TRUE;
+END
 $body$;
 
 -- The charges of a lookup that count for a call. A correction leaves out those that were refunded in full, except the one that it
@@ -24,10 +26,13 @@ CREATE OR REPLACE FUNCTION unstuck.counted_charges(o jsonb, p_observed jsonb) RE
 LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 BEGIN
+  IF unstuck.correction(o) IS NULL THEN
+    RETURN coalesce(p_observed, '[]'::jsonb);
+  END IF;
   RETURN (
     SELECT coalesce(pg_catalog.jsonb_agg(h.one), '[]'::jsonb)
     FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
-    WHERE (unstuck.correction(o) IS NOT NULL AND h.one ->> 'ref' <> o -> 'expect' ->> 'provider_ref' AND h.one ->> 'class' = 'reversed'
+    WHERE (h.one ->> 'ref' <> o -> 'expect' ->> 'provider_ref' AND h.one ->> 'class' = 'reversed'
       AND coalesce((h.one ->> 'refunded')::bigint, (h.one ->> 'amount')::bigint) >= coalesce((h.one ->> 'captured')::bigint, (h.one ->> 'amount')::bigint)
       AND NOT h.one @> '{"refunds": [{"state": "pending"}]}') IS NOT TRUE
   );

@@ -31,6 +31,10 @@ DECLARE
   ended text;
   story text;
 BEGIN
+  -- The order has the index of the open decisions answer this, where EXISTS would read the table.
+  IF (SELECT x.id FROM unstuck.decision x WHERE x.state IN ('open', 'taken') ORDER BY x.scope, x.key LIMIT 1) IS NULL THEN
+    RETURN;
+  END IF;
   FOR d IN
     SELECT x.* FROM unstuck.decision x WHERE x.scope = p_scope AND x.key = p_key AND (x.state = 'open' OR (x.state = 'taken' AND x.worker = 'your command'))
     UNION
@@ -60,8 +64,15 @@ CREATE OR REPLACE FUNCTION unstuck.decide(
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  given bigint;
+  given   bigint;
+  further boolean := false;
 BEGIN
+  IF t.payment_status = 'succeeded' AND t.record_state = 'open' THEN
+    further := EXISTS (
+      SELECT 1 FROM unstuck.decision d
+      WHERE d.action = 'adopt' AND d.state = 'finished' AND d.provider_ref = p_ref AND d.provider = t.provider
+        AND d.payment_id = t.payment_id AND (d.scope, d.key) <> (t.scope, t.key));
+  END IF;
   INSERT INTO unstuck.decision (at, action, scope, key, payment_id, order_id, provider, provider_ref, amount, currency, version, words, approval, plan_hash,
       evidence_id, proof_id, operator, session_role, reason, ticket, not_after, intent_id, state, state_at, attempt, carried_out_by, correction,
       is_further_record)
@@ -69,10 +80,7 @@ BEGIN
       t.amount, t.currency, t.version, p_words, p_approval, o ->> 'plan_hash',
       unstuck.number(o ->> 'evidence_id'), unstuck.number(o ->> 'proof_id'), o ->> 'operator', session_user, coalesce(o ->> 'reason', ''),
       nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by,
-      unstuck.correction(o), (t.payment_status = 'succeeded' AND t.record_state = 'open') IS TRUE AND EXISTS (
-        SELECT 1 FROM unstuck.decision d
-        WHERE d.action = 'adopt' AND d.state = 'finished' AND d.provider_ref = p_ref AND d.provider = t.provider
-          AND d.payment_id = t.payment_id AND (d.scope, d.key) <> (t.scope, t.key)))
+      unstuck.correction(o), further)
     RETURNING id INTO given;
   IF p_by = 'service' AND unstuck.correction(o) IS NULL AND NOT (p_action = 'hand_back' AND o ? 'command') THEN
     PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);
@@ -95,9 +103,11 @@ DECLARE
   until timestamptz := p_at + (SELECT interval '1 second' * l.resume_life_s FROM unstuck.limits l);
 BEGIN
   payment := t.payment_id;
+  -- The action is tested in the CASE, so that only the open decisions are read, and not the index of all that mark a payment as paid.
   IF p_action = 'adopt' AND t.paid_once AND EXISTS (
     SELECT 1 FROM unstuck.decision d
-    WHERE d.action = 'adopt' AND d.state IN ('open', 'taken') AND (d.scope, d.key) <> (t.scope, t.key) AND CASE
+    WHERE d.state IN ('open', 'taken') AND (d.scope, d.key) <> (t.scope, t.key) AND CASE
+      WHEN d.action <> 'adopt' THEN false
       WHEN d.order_id = t.order_id THEN true
       WHEN pg_catalog.lower(d.order_id) = pg_catalog.lower(t.order_id) THEN (unstuck.service_standing(t) ->> 'order_ignores_case')::boolean
     END

@@ -63,9 +63,11 @@ ALTER TABLE unstuck.note ENABLE ALWAYS TRIGGER only_grows;
 
 -- Normalises an action's name: `hand back`, `hand-back` and `hand_back` are the same.
 CREATE OR REPLACE FUNCTION unstuck.action_word(p text) RETURNS text
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.lower(pg_catalog.translate(coalesce(p, ''), ' -', '__'))
+BEGIN
+  RETURN pg_catalog.lower(pg_catalog.translate(coalesce(p, ''), ' -', '__'));
+END
 $body$;
 
 CREATE OR REPLACE FUNCTION unstuck.check_place(o jsonb, OUT outcome text, OUT why text)
@@ -200,15 +202,19 @@ $body$;
 -- not mistaken for a refunded one. Unattributed charges are left out, because other customers add
 -- to them.
 CREATE OR REPLACE FUNCTION unstuck.charges(p_observed jsonb) RETURNS text
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT coalesce(pg_catalog.string_agg(c.line, ';' ORDER BY c.line), '')
-  FROM (
-    SELECT DISTINCT pg_catalog.jsonb_build_array(h.one -> 'ref', h.one -> 'class', h.one -> 'amount', h.one -> 'captured', h.one -> 'refunded',
-      h.one -> 'currency', h.one -> 'provider_key', h.one -> 'reference', h.one -> 'live')::text AS line
-    FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
-    WHERE h.one ->> 'found_by' IS DISTINCT FROM 'amount_and_time'
-  ) c
+BEGIN
+  RETURN (
+    SELECT coalesce(pg_catalog.string_agg(c.line, ';' ORDER BY c.line), '')
+    FROM (
+      SELECT DISTINCT pg_catalog.jsonb_build_array(h.one -> 'ref', h.one -> 'class', h.one -> 'amount', h.one -> 'captured', h.one -> 'refunded',
+        h.one -> 'currency', h.one -> 'provider_key', h.one -> 'reference', h.one -> 'live')::text AS line
+      FROM pg_catalog.jsonb_array_elements(p_observed) AS h(one)
+      WHERE h.one ->> 'found_by' IS DISTINCT FROM 'amount_and_time'
+    ) c
+  );
+END
 $body$;
 
 -- Whether two lookups have the same result. One that could not reach the provider agrees with no

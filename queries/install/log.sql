@@ -333,17 +333,23 @@ $body$;
 
 -- A time for a message, with its date unless that is today's.
 CREATE OR REPLACE FUNCTION unstuck.shown_time(p_at timestamptz) RETURNS text
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.to_char(p_at AT TIME ZONE 'UTC',
-    CASE WHEN (p_at AT TIME ZONE 'UTC')::date = (pg_catalog.now() AT TIME ZONE 'UTC')::date THEN '' ELSE 'YYYY-MM-DD ' END || 'HH24:MI:SS "UTC"')
+BEGIN
+  RETURN pg_catalog.to_char(p_at AT TIME ZONE 'UTC',
+    CASE WHEN (p_at AT TIME ZONE 'UTC')::date = (pg_catalog.now() AT TIME ZONE 'UTC')::date THEN '' ELSE 'YYYY-MM-DD ' END || 'HH24:MI:SS "UTC"');
+END
 $body$;
 
 -- Hashes a list of texts, each with its length, in the same way as the console.
 CREATE OR REPLACE FUNCTION unstuck.plan_hash(p_parts jsonb) RETURNS text
-LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+LANGUAGE plpgsql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.encode(pg_catalog.sha256(coalesce(pg_catalog.string_agg(
-    pg_catalog.convert_to(pg_catalog.length(pg_catalog.convert_to(x.part, 'UTF8'))::text || ':' || x.part, 'UTF8'), ''::bytea ORDER BY x.nth), ''::bytea)), 'hex')
-  FROM pg_catalog.jsonb_array_elements_text(CASE pg_catalog.jsonb_typeof(p_parts) WHEN 'array' THEN p_parts ELSE '[]'::jsonb END) WITH ORDINALITY AS x(part, nth)
+BEGIN
+  RETURN (
+    SELECT pg_catalog.encode(pg_catalog.sha256(coalesce(pg_catalog.string_agg(
+      pg_catalog.convert_to(pg_catalog.length(pg_catalog.convert_to(x.part, 'UTF8'))::text || ':' || x.part, 'UTF8'), ''::bytea ORDER BY x.nth), ''::bytea)), 'hex')
+    FROM pg_catalog.jsonb_array_elements_text(CASE pg_catalog.jsonb_typeof(p_parts) WHEN 'array' THEN p_parts ELSE '[]'::jsonb END) WITH ORDINALITY AS x(part, nth)
+  );
+END
 $body$;

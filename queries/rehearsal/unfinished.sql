@@ -1,5 +1,5 @@
 -- The newest unfinished records and payments, and the orders of those payments that nothing has paid.
--- $1 bigint: the row limit for each of them.
+-- $1 bigint: the row limit for each of them. A record with a huge key is left out, because its whole row would be read.
 WITH open_payments AS MATERIALIZED (
   SELECT p.id, p.tenant, p.order_id, p.created_at, p.provider_ref,
 -- if idempotency_keys
@@ -23,6 +23,7 @@ FROM open_payments o
 UNION ALL
 SELECT jsonb_build_object('part', 'record', 'scope', r.scope, 'key', r.key, 'order_id', r.order_id, 'created_at', r.created_at, 'has_charge', r.provider_ref IS NOT NULL)
 FROM open_records r
+WHERE octet_length(r.key) < 4000
 UNION ALL
 SELECT jsonb_build_object('part', 'order', 'order_id', o.order_id, 'tenant', o.tenant, 'created_at', min(o.created_at), 'has_charge', false)
 FROM open_payments o

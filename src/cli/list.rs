@@ -221,10 +221,10 @@ fn build_backlog_table_page(
     }
     let mut table = vec![COLUMN_HEADERS.map(str::to_owned).to_vec()];
     table.extend(rows.iter().map(|row| {
-        let record = row.record;
+        let (record, id) = (row.record, row.record.id.abridged());
         vec![
-            record.id.scope.to_string(),
-            record.id.key.to_string(),
+            id.scope.to_string(),
+            id.key.to_string(),
             time::format_duration(time::age(record.created_at, at)),
             text_or_dash(record.money.as_ref()),
             text_or_dash(record.payment.as_ref()),

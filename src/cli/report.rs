@@ -8,6 +8,7 @@ use clap::Args;
 
 use super::args::values::{TimeRangeStart, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::resume::progress::while_asking;
 use crate::cli::{check, connect};
 use crate::shell::{document, export, report};
 use config::Config;
@@ -70,6 +71,7 @@ pub async fn run(
     let store = Arc::clone(console.observer.store());
     let session = OperatorSession::connect(store, console.providers, console.setup.context).await;
     let session = session.map_err(Failure::for_undetermined_result)?;
+    out.show_activity("Comparing the provider's charges with your payments");
     let snapshot = Box::pin(
         console
             .observer
@@ -84,14 +86,10 @@ pub async fn run(
         Some(ticket) => IncidentReportScope::Ticket(ticket.trim().to_owned()),
         None => IncidentReportScope::Period(given_period(args, snapshot.db_now)?),
     };
-    let report = Box::pin(gather_incident_report(
-        &session,
-        subject,
-        &snapshot,
-        &settings.normals,
-        &SeenCauses::default(),
-    ))
-    .await;
+    let seen = SeenCauses::default();
+    let gathering = gather_incident_report(&session, subject, &snapshot, &settings.normals, &seen);
+    out.show_activity("Reading the affected payments");
+    let report = while_asking("Looking up", &session, Box::pin(gathering), out).await;
     let report = report.map_err(Failure::for_undetermined_result)?;
     if args.json {
         out.print_json(&report::incident_report_json(&report));

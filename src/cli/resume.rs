@@ -8,7 +8,7 @@ mod page;
 mod payment_id;
 mod plan;
 mod plan_files;
-mod progress;
+pub(super) mod progress;
 mod proof;
 mod results;
 mod rowless;

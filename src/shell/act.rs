@@ -2,6 +2,7 @@
 //!
 //! Each effect becomes a task, so the terminal loop never waits for a database or a provider.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use tokio::sync::{Notify, mpsc};
@@ -9,7 +10,7 @@ use tokio::task::JoinSet;
 
 #[cfg(debug_assertions)]
 use super::fault::InjectedPanic;
-use super::group::{BulkPaymentTaskRunner, GroupTasks};
+use super::group::{BulkPaymentTaskRunner, GroupTasks, StopSignal};
 use super::{document, export, refund_sheet, report};
 use console::effect::{
     BulkPaymentTask, DialogRunNumber, Effect, ExportFile, PanelRequest, RefundPurpose, RefundScope,
@@ -20,12 +21,14 @@ use console::msg::{
     ReportStatus, TicketScreenResponse,
 };
 pub use engine::act::executor::LookupStorage;
+use engine::act::session::OperatorSession;
 use engine::act::worker::{ActionReport, Worker};
 use engine::clock;
 use engine::lookup::account::ProviderAccountContext;
 use engine::report::{IncidentReportScope, ReportError, gather_incident_report};
 use engine::watch::poller::ConnectedStoreReceiver;
 use guard::log::Outcome;
+use guard::saved_plan::BulkTaskProgress;
 use monitor::alarm::AlarmThresholds;
 use monitor::document::Document;
 use monitor::report::{GivenPeriod, SeenCauses};
@@ -46,6 +49,8 @@ pub struct EffectRunner {
     /// The tasks that write something. Quitting waits for these, but not for reads.
     writes: JoinSet<()>,
     group_tasks: GroupTasks,
+    /// Stops the newest report.
+    report: StopSignal,
 }
 
 impl EffectRunner {
@@ -62,6 +67,7 @@ impl EffectRunner {
             msgs,
             writes: JoinSet::new(),
             group_tasks: GroupTasks::default(),
+            report: StopSignal::default(),
         }
     }
 
@@ -116,10 +122,10 @@ impl EffectRunner {
             }
             Effect::Group(run, BulkPaymentTask::Stop) => self.group_tasks.stop(run),
             Effect::Group(run, task) => self.start_bulk_payment_task(run, task, keeping),
-            Effect::Report(thresholds, snapshot, seen) => self.spawn_read(async move {
-                let draft = Box::pin(draft_report(&worker, &thresholds, &snapshot, &seen)).await;
-                Msg::ReportDrafted(snapshot.db_now, draft.map_err(|why| why.to_string()))
-            }),
+            Effect::Report(thresholds, snapshot, seen) => {
+                self.start_report(thresholds, snapshot, seen);
+            }
+            Effect::StopReport => self.report.request_stop(),
             Effect::WriteReport(draft) => {
                 self.spawn_write(async move { write_report(&worker, *draft, keeping).await });
             }
@@ -165,6 +171,39 @@ impl EffectRunner {
             }
             Effect::Quit | Effect::Redraw | Effect::Copy(_) | Effect::Simulate(_) => {}
         }
+    }
+
+    fn start_report(
+        &mut self,
+        thresholds: AlarmThresholds,
+        snapshot: Box<Snapshot>,
+        seen: Box<SeenCauses>,
+    ) {
+        std::mem::take(&mut self.report).request_stop();
+        let (worker, stop, msgs) = (self.worker.clone(), self.report.clone(), self.msgs.clone());
+        self.spawn_read(async move {
+            let as_of = snapshot.db_now;
+            let session = match worker.session().await {
+                Ok(session) => session,
+                Err(why) => return Msg::ReportDrafted(as_of, Err(why.to_string())),
+            };
+            let watcher = |progress: BulkTaskProgress| {
+                if stop.is_stop_requested() {
+                    return ControlFlow::Break(());
+                }
+                if progress.all > 0 {
+                    drop(msgs.try_send(Msg::ReportProgress(as_of, progress)));
+                }
+                ControlFlow::Continue(())
+            };
+            let drafting = Box::pin(draft_report(&session, &thresholds, &snapshot, &seen));
+            match session.watch_lookups(drafting, watcher).await {
+                ControlFlow::Continue(draft) => {
+                    Msg::ReportDrafted(as_of, draft.map_err(|why| why.to_string()))
+                }
+                ControlFlow::Break(()) => Msg::Wake,
+            }
+        });
     }
 
     fn start_bulk_payment_task(
@@ -248,14 +287,13 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
 }
 
 async fn draft_report(
-    worker: &Worker,
+    session: &OperatorSession,
     thresholds: &AlarmThresholds,
     snapshot: &Snapshot,
     seen: &SeenCauses,
 ) -> Result<Box<ReportDraft>, ReportError> {
-    let session = worker.session().await?;
     let scope = IncidentReportScope::Period(GivenPeriod::default());
-    let made = gather_incident_report(&session, scope, snapshot, thresholds, seen).await?;
+    let made = gather_incident_report(session, scope, snapshot, thresholds, seen).await?;
     Ok(Box::new(ReportDraft {
         status: if made.is_closed() {
             ReportStatus::Closed

@@ -42,11 +42,11 @@ const LOOKUP_BATCH_SIZE: usize = 50;
 pub struct StopSignal(Arc<AtomicBool>);
 
 impl StopSignal {
-    fn request_stop(&self) {
+    pub(super) fn request_stop(&self) {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    fn is_stop_requested(&self) -> bool {
+    pub(super) fn is_stop_requested(&self) -> bool {
         self.0.load(Ordering::Relaxed)
     }
 }
@@ -184,7 +184,11 @@ impl BulkPaymentTaskRunner {
 
     async fn plan_chosen(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
         let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE).followed_by_run();
-        if self.look_up_all(&mut planning, ids.len()).await.is_break() {
+        if self
+            .look_up_all(session, &mut planning, ids.len())
+            .await
+            .is_break()
+        {
             return BulkTaskResponse::Ended;
         }
         planned(session, planning.into_proposals(None).await)
@@ -197,7 +201,7 @@ impl BulkPaymentTaskRunner {
     ) -> BulkTaskResponse {
         let mut planning = PlanningJob::stated(session, statements, PLAN_STORAGE);
         if self
-            .look_up_all(&mut planning, statements.len())
+            .look_up_all(session, &mut planning, statements.len())
             .await
             .is_break()
         {
@@ -212,7 +216,11 @@ impl BulkPaymentTaskRunner {
         ids: &[RecordId],
     ) -> Result<BulkTaskResponse, StoreError> {
         let mut planning = PlanningJob::for_table(session, ids);
-        if self.look_up_all(&mut planning, ids.len()).await.is_break() {
+        if self
+            .look_up_all(session, &mut planning, ids.len())
+            .await
+            .is_break()
+        {
             return Ok(BulkTaskResponse::Ended);
         }
         let table = Box::pin(planning.into_table()).await?;
@@ -226,7 +234,7 @@ impl BulkPaymentTaskRunner {
     ) -> Result<BulkTaskResponse, StoreError> {
         let mut job = Box::pin(BacklogJob::start(session, None, PLAN_STORAGE)).await?;
         job.set_comparison(Comparison::of(snapshot));
-        if self.look_up_backlog(&mut job).await.is_break() {
+        if self.look_up_backlog(session, &mut job).await.is_break() {
             return Ok(BulkTaskResponse::Ended);
         }
         Ok(planned(session, Box::pin(job.finish()).await.0))
@@ -239,7 +247,7 @@ impl BulkPaymentTaskRunner {
     ) -> Result<BulkTaskResponse, StoreError> {
         let step = Some(NamedStep::Uncharged(attempt.step));
         let mut job = Box::pin(BacklogJob::start(session, step, self.storage)).await?;
-        if self.look_up_backlog(&mut job).await.is_break() {
+        if self.look_up_backlog(session, &mut job).await.is_break() {
             return Ok(BulkTaskResponse::Ended);
         }
         let pause = job.planning.pause_after(attempt.pauses_made);
@@ -253,21 +261,42 @@ impl BulkPaymentTaskRunner {
     }
 
     /// Breaks if the operator has cancelled. The job has its comparison from the start, if it needs one.
-    async fn look_up_backlog(&self, job: &mut BacklogJob<'_>) -> ControlFlow<()> {
+    async fn look_up_backlog(
+        &self,
+        session: &OperatorSession,
+        job: &mut BacklogJob<'_>,
+    ) -> ControlFlow<()> {
         while let Need::Lookups(count) = job.advance() {
-            self.look_up_all(&mut job.planning, count).await?;
+            self.look_up_all(session, &mut job.planning, count).await?;
         }
         ControlFlow::Continue(())
     }
 
-    async fn look_up_all(&self, planning: &mut PlanningJob<'_>, count: usize) -> ControlFlow<()> {
+    async fn look_up_all(
+        &self,
+        session: &OperatorSession,
+        planning: &mut PlanningJob<'_>,
+        count: usize,
+    ) -> ControlFlow<()> {
         planning.set_batch_size(PLANNING_BATCH_SIZE);
         let mut progress = BulkTaskProgress::with_total(count);
         while !self.stop.is_stop_requested() {
             self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
                 .await;
             let elapsed = clock::stopwatch();
-            let Some(batch) = Box::pin(planning.next_batch()).await else {
+            // Lookups that are being stored end with their batch.
+            let stops_at_once = planning.storage() == LookupStorage::Memory;
+            let watcher = |progress| {
+                if stops_at_once && self.stop.is_stop_requested() {
+                    return ControlFlow::Break(());
+                }
+                self.send_unless_busy(BulkTaskResponse::Batch(progress, Vec::new()));
+                ControlFlow::Continue(())
+            };
+            let Some(batch) = session
+                .watch_lookups(Box::pin(planning.next_batch()), watcher)
+                .await?
+            else {
                 return ControlFlow::Continue(());
             };
             progress.record_completed_batch(batch.len(), elapsed());
@@ -309,8 +338,8 @@ impl BulkPaymentTaskRunner {
         plan: &ConfirmedPlan,
     ) -> Result<BulkTaskResponse, StoreError> {
         let applying = ApplyPlanJob::start(session, plan).await?;
-        let mut applying =
-            applying.with_progress_callback(|count| self.report_count_of_sent_resume_steps(count));
+        let mut applying = applying
+            .with_progress_callback(|count| self.send_unless_busy(BulkTaskResponse::Sent(count)));
         let mut progress = BulkTaskProgress::with_total(plan.steps().len());
         loop {
             if self.stop.is_stop_requested() {
@@ -331,8 +360,7 @@ impl BulkPaymentTaskRunner {
         session: &OperatorSession,
         ruling: &ApprovalReviewDecision,
     ) -> BulkTaskResponse {
-        let mut approving = BulkApprovalJob::new(session, ruling)
-            .with_progress_callback(|count| self.report_count_of_sent_resume_steps(count));
+        let mut approving = BulkApprovalJob::new(session, ruling);
         let mut progress = BulkTaskProgress::with_total(ruling.requests().len());
         while !self.stop.is_stop_requested() {
             let elapsed = clock::stopwatch();
@@ -346,10 +374,10 @@ impl BulkPaymentTaskRunner {
         BulkTaskResponse::Ended
     }
 
-    /// Sends the console an interim count of the recovery steps that were sent. The batch's own message follows, so
-    /// this one may be dropped if the channel is full.
-    fn report_count_of_sent_resume_steps(&self, count: usize) {
-        let msg = PlanDialogResponse::Group(BulkTaskResponse::Sent(count));
+    /// Sends the console interim progress. The batch's own message follows, so this one may be dropped if the channel is
+    /// full.
+    fn send_unless_busy(&self, progress: BulkTaskResponse) {
+        let msg = PlanDialogResponse::Group(progress);
         drop(self.msgs.try_send(Msg::Guard(self.run, msg)));
     }
 

@@ -180,6 +180,8 @@ pub enum Effect {
     Group(DialogRunNumber, BulkPaymentTask),
     /// Gather the incident report for this snapshot. The response is `Msg::ReportDrafted`.
     Report(AlarmThresholds, Box<Snapshot>, Box<SeenCauses>),
+    /// Stop gathering the report. There is no response.
+    StopReport,
     /// Write the files of a report, and log that. The response is `Msg::Reported`.
     WriteReport(Box<ReportDraft>),
     /// Log that these findings are acknowledged. The response is `Msg::Notice`.
@@ -238,6 +240,7 @@ impl Effect {
                 | BulkPaymentTask::Stop,
             )
             | Self::Report(..)
+            | Self::StopReport
             | Self::WriteReport(_)
             | Self::Quit
             | Self::Redraw

@@ -64,6 +64,8 @@ pub enum Msg {
     Ticket(TicketScreenResponse),
     /// A notice to show, such as a finished copy or a failed task.
     Notice(String),
+    /// How far the lookups of the report for the snapshot of this time have got.
+    ReportProgress(Instant, BulkTaskProgress),
     /// The incident report for the snapshot of this time has been gathered, or could not be.
     ReportDrafted(Instant, Result<Box<ReportDraft>, String>),
     /// The incident report has been written. The text says where, or else why there is no status.

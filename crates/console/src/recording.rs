@@ -4,6 +4,8 @@
 //! so nothing has to be found and hidden on the screen. The second model only draws, and its
 //! effects are dropped.
 
+use std::sync::Arc;
+
 use crate::data::ConsoleSettings;
 use crate::navigation::ConsolePage;
 use crate::requests::UiRequests;
@@ -17,7 +19,10 @@ use super::msg::{Msg, PanelResponse, ReportDraft, SnapshotPollResult};
 use super::update::update;
 use super::view::draw_frame;
 use crate::keys::key::{Chord, Key};
+use monitor::snapshot::Snapshot;
+use payments::answer::DatabaseQueryOutcome;
 use payments::time::Now;
+use reconcile::rule::RuleState;
 use safetext::mask::SensitiveDataMasker;
 
 mod case;
@@ -30,6 +35,8 @@ mod typed;
 pub struct MaskedConsole {
     model: Model,
     masks: SensitiveDataMasker,
+    /// The newest snapshot, and its masked copy.
+    last: Option<(Arc<Snapshot>, Arc<Snapshot>)>,
 }
 
 impl MaskedConsole {
@@ -38,6 +45,7 @@ impl MaskedConsole {
         Self {
             model: Model::new(setup),
             masks: SensitiveDataMasker::default(),
+            last: None,
         }
     }
 
@@ -102,13 +110,13 @@ impl MaskedConsole {
                 result,
                 next_try,
             }) => {
-                let mut result = result.as_deref().cloned().map_err(Clone::clone);
-                if let Ok(snapshot) = &mut result {
-                    free_text::mask_snapshot(snapshot);
-                }
+                let result = match result {
+                    Ok(snapshot) => Ok(self.masked_snapshot(snapshot)?),
+                    Err(error) => Err(self.masked_copy(error)?),
+                };
                 Msg::Polled(SnapshotPollResult {
                     generation: *generation,
-                    result: self.masked_copy(&result)?.map(Into::into),
+                    result,
                     next_try: *next_try,
                 })
             }
@@ -148,12 +156,64 @@ impl MaskedConsole {
                     Err(why) => Err(self.masks.mask_text(why).into_owned()),
                 },
             ),
+            Msg::ReportProgress(as_of, progress) => Msg::ReportProgress(*as_of, *progress),
             Msg::Reported(status, text) => {
                 Msg::Reported(*status, self.masks.mask_text(text).into_owned())
             }
             Msg::IncidentUnfolded => Msg::IncidentUnfolded,
             Msg::Terminate => Msg::Terminate,
         })
+    }
+
+    /// Masks a snapshot. Its long lists grow with the incident and seldom change, so each is masked only when it has.
+    fn masked_snapshot(&mut self, real: &Arc<Snapshot>) -> Option<Arc<Snapshot>> {
+        let mut short = Snapshot::clone(real);
+        short.stuck = Arc::new(DatabaseQueryOutcome::not_known(""));
+        short.unknown = Arc::clone(&short.stuck);
+        (short.survey, short.details) = (None, Arc::default());
+        for summary in &mut short.live {
+            summary.findings = Vec::new();
+        }
+        for rule in &mut short.rules {
+            if let RuleState::Violated { breaches, .. } = &mut rule.state {
+                *breaches = Vec::new();
+            }
+        }
+        free_text::mask_snapshot(&mut short);
+        let mut masked = self.masked_copy(&short)?;
+        masked.stuck = self.masked_part(real, |all| Some(&all.stuck))?;
+        masked.unknown = self.masked_part(real, |all| Some(&all.unknown))?;
+        masked.survey = self.masked_part(real, |all| Some(&all.survey))?;
+        masked.details = self.masked_part(real, |all| Some(&all.details))?;
+        for (nth, summary) in masked.live.iter_mut().enumerate() {
+            summary.findings = self.masked_part(real, |all| Some(&all.live.get(nth)?.findings))?;
+        }
+        for (nth, rule) in masked.rules.iter_mut().enumerate() {
+            if let RuleState::Violated { breaches, .. } = &mut rule.state {
+                *breaches = self.masked_part(real, |all| match &all.rules.get(nth)?.state {
+                    RuleState::Violated { breaches, .. } => Some(breaches),
+                    RuleState::Holds { .. }
+                    | RuleState::NotKnown { .. }
+                    | RuleState::Off { .. } => None,
+                })?;
+            }
+        }
+        let masked = Arc::new(masked);
+        self.last = Some((Arc::clone(real), Arc::clone(&masked)));
+        Some(masked)
+    }
+
+    fn masked_part<T: Clone + PartialEq + Serialize + DeserializeOwned>(
+        &mut self,
+        real: &Snapshot,
+        part_of: impl Fn(&Snapshot) -> Option<&T>,
+    ) -> Option<T> {
+        if let Some((before, masked)) = &self.last
+            && part_of(before) == part_of(real)
+        {
+            return part_of(masked).cloned();
+        }
+        self.masked_copy(part_of(real)?)
     }
 
     /// Returns a copy of a value in which the sensitive data in every string is masked.

@@ -168,6 +168,11 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
                 drill.on_incident_unfolded(&model.data, now);
             }
         }
+        Msg::ReportProgress(as_of, progress) => {
+            if let Some(Dialog::Report(dialog)) = &mut model.dialog {
+                dialog.on_progress(as_of, progress);
+            }
+        }
         Msg::ReportDrafted(as_of, draft) => {
             if let Some(Dialog::Report(dialog)) = &mut model.dialog {
                 dialog.on_draft(as_of, draft);

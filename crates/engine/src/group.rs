@@ -9,18 +9,19 @@ mod approving;
 mod backlog;
 mod canary;
 mod left_out;
+mod lookups;
 mod planning;
-mod watcher;
 
 use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use payments::resume::ResumeKind;
 
 pub use applying::{
-    ApplyPlanJob, MAX_WITHOUT_EFFECT, SMALL_PLAN_MAX_STEPS, WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER,
-    WAIT_FOR_QUEUE,
+    ApplyPlanJob, MAX_WITHOUT_EFFECT, WAIT_AFTER_COMMAND, WAIT_FOR_HANDLER, WAIT_FOR_QUEUE,
 };
 pub use approving::BulkApprovalJob;
 pub use backlog::{BacklogJob, BacklogNotes, Comparison, MAX_ABANDONED_TO_ASK_ABOUT, Need};
+pub use guard::saved_plan::SMALL_PLAN_MAX_STEPS;
+pub(crate) use lookups::LookupJob;
 pub use planning::{BulkProposals, PlanningJob, ProofPause};
 
 /// The number of payments of a bulk plan that are resumed or approved in one batch.
@@ -30,7 +31,7 @@ pub const BATCH_SIZE: usize = 100;
 fn lookup_mode_for_steps(
     mut steps: impl ExactSizeIterator<Item = ResumeKind>,
 ) -> LookupMode<'static> {
-    if steps.len() > applying::SMALL_PLAN_MAX_STEPS && steps.all(ResumeKind::records_a_charge) {
+    if steps.len() > SMALL_PLAN_MAX_STEPS && steps.all(ResumeKind::records_a_charge) {
         LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan)
     } else {
         LookupMode::FRESH

@@ -4,7 +4,6 @@
 mod refunded_doubles;
 mod undelivered;
 
-use crate::lookup::mode::LookupMode;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::payment_state::PaymentState;
@@ -25,15 +24,14 @@ use payments::record::{Record, RecordStatus};
 use payments::time::{Instant, Seconds};
 use reconcile::rule::LOOK_ALIKE_RULE_ID;
 use reconcile::{EndedFinding, ReconciliationFinding};
-use store::RecordUse;
 
-use crate::act::session::{OperatorSession, RecordProcessingError};
-use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
+use crate::act::executor::LookupStorage;
+use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError};
+use crate::group::LookupJob;
+use crate::lookup::RecordWithLookup;
+use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use guard::action::LoggedAction;
 use monitor::remark::Remark;
-
-/// The number of payments that are looked up together.
-const LOOK_UP_BATCH_SIZE: usize = 500;
 
 /// A deploy or other change is listed in the report if it was made at most this long before the incident.
 const CHANGE_LOOKBACK_PERIOD: Seconds = Seconds(3_600);
@@ -172,6 +170,16 @@ async fn add_work_of_operators(
         }
         actions => actions?,
     };
+    let (actions, open): (Vec<_>, Vec<_>) = actions
+        .into_iter()
+        .partition(|entry| entry.result.is_some());
+    if let Some(first) = open.first() {
+        report.problems.push(format!(
+            "Actions that were started have no outcome in the audit log ({}, from entry {} on). Run unstuck audit read-back.",
+            open.len(),
+            first.id
+        ));
+    }
     let concerned = actions.iter().filter(|entry| {
         is_resume_attempt(entry)
             || (report.ticket.is_some()
@@ -182,6 +190,7 @@ async fn add_work_of_operators(
     if let Some(ticket) = &report.ticket {
         let first = actions
             .first()
+            .or(open.first())
             .ok_or_else(|| ReportError::NoSuchTicket(ticket.clone()))?;
         let created = report.payments.iter().map(|one| one.record.created_at);
         report.range.from = created.min().unwrap_or(first.at);
@@ -430,40 +439,23 @@ async fn add_looked_up_payments(
     let mut payments = known
         .filter_map(|known| known.record.shared_payment())
         .collect();
-    let ids = Vec::from_iter(ids);
-    for ids in ids.chunks(LOOK_UP_BATCH_SIZE) {
-        let mut records = Vec::new();
-        for (id, read) in ids
-            .iter()
-            .zip(Box::pin(session.read_back(ids, RecordUse::Decision)).await)
-        {
-            match read {
-                Ok(history)
-                    if is_new_payment(&history.detail.record, &mut names)
-                        && is_first_record(&history.detail.record, &mut payments) =>
+    let mode = LookupMode::new(EvidenceFreshness::Saved, LookupPurpose::Report);
+    let mut job = LookupJob::new(session, LookupStorage::Memory, mode);
+    job.queue(Vec::from_iter(ids));
+    while let Some(batch) = Box::pin(job.next_batch()).await {
+        let mut current = Vec::new();
+        for (id, looked_up) in batch {
+            match looked_up {
+                Ok((before, answer))
+                    if is_new_payment(&before.detail.record, &mut names)
+                        && is_first_record(&before.detail.record, &mut payments) =>
                 {
-                    records.push(history);
+                    current.push(with_only_this_lookup(before, answer));
                 }
-                Err(RecordProcessingError::Store(error)) => return Err(error),
-                Err(_) if id.as_charge().is_none() => report.limits.push(format!(
-                    "Record {id} no longer exists, so it could not be read back."
-                )),
-                // A charge that cannot be read as an operation is listed by its finding.
-                Ok(_) | Err(_) => {}
+                Ok(_) => {}
+                Err(why) => note_unreadable(&id, why, report)?,
             }
         }
-        let looked_up = look_up_idempotency_records(
-            &session.store,
-            &session.providers,
-            &session.context.operator,
-            records,
-            LookupMode::SAVED,
-        )
-        .await;
-        let current: Vec<RecordWithHistory> = looked_up
-            .into_iter()
-            .map(RecordWithLookup::into_record)
-            .collect();
         let records: Vec<&Record> = current
             .iter()
             .map(|history| &history.detail.record)
@@ -495,6 +487,44 @@ async fn add_looked_up_payments(
                 listed_as: ListedAs::Affected,
             });
         }
+    }
+    Ok(())
+}
+
+/// Without an answer the record has no evidence, so that an older lookup is not mistaken for a current one.
+fn with_only_this_lookup(
+    mut before: RecordWithHistory,
+    answer: RecordLookupResult,
+) -> RecordWithHistory {
+    let Ok((record, lookup)) = answer else {
+        before.evidence.clear();
+        return before;
+    };
+    let evidence = Ok(lookup);
+    RecordWithLookup { record, evidence }.into_record()
+}
+
+/// A record that cannot be read keeps the report open, and spoils no other payment.
+fn note_unreadable(
+    id: &RecordId,
+    why: RecordProcessingError,
+    report: &mut IncidentReport,
+) -> Result<(), StoreError> {
+    match why {
+        RecordProcessingError::Store(error) if !error.may_concern_one_row() => return Err(error),
+        RecordProcessingError::Store(_) | RecordProcessingError::KeyTooLong => {
+            let problem = format!("{} is NOT KNOWN. {why}", id.abridged());
+            if !report.problems.contains(&problem) {
+                report.problems.push(problem);
+            }
+        }
+        // A charge that cannot be read as an operation is listed by its finding.
+        _ if id.as_charge().is_some() => {}
+        RecordProcessingError::NoRecord(_)
+        | RecordProcessingError::Refused(_)
+        | RecordProcessingError::LookUp(_) => report.limits.push(format!(
+            "Record {id} no longer exists, so it could not be read back."
+        )),
     }
     Ok(())
 }

@@ -143,7 +143,7 @@ pub enum PlanEffectVerification {
 }
 
 /// Returns the notice of a plan that is a correction.
-pub(crate) fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice> {
+pub fn planned_correction(lines: &[PlanLine]) -> Option<&CorrectionNotice> {
     lines.iter().find_map(|line| {
         let PlanLine::Correction(notice) = line else {
             return None;

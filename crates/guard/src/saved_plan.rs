@@ -24,13 +24,14 @@ use payments::next_step::NextStep;
 use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
-use crate::approval::ApprovalRequest;
+use crate::approval::{ApprovalRequest, ApprovalState};
 use crate::plan::StepRefusal;
 use crate::plan_line::{PlanLine, planned_correction, planned_statement};
-use payments::evidence::Statement;
+use crate::record_history::RecordWithHistory;
+use payments::evidence::{Evidence, Statement};
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
-use payments::time::{Instant, Now, format_time_of_day};
+use payments::time::{Instant, Now, age, format_time_of_day};
 
 pub use bulk::{BulkSelection, exclude_unbatchable_steps, select_bulk_steps};
 pub use completion::VerifiedPlanStepOutcome;
@@ -48,6 +49,9 @@ pub use webhooks::{UnwantedRetry, WebhookNotes};
 
 /// The maximum number of steps in one plan.
 pub const MAX_PLAN_STEPS: usize = 10_000;
+
+/// In a plan of up to this many payments, the provider is asked once more before every request and every change.
+pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
 /// The number of hexadecimal digits in a plan's id.
 const PLAN_ID_HEX_DIGITS: usize = 16;
@@ -157,6 +161,9 @@ pub struct SavedPlanStep {
     /// The hash of the guarded database functions that were installed when this step was planned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mapping: Option<String>,
+    /// The lookup with which a step of a large plan asks for approval. Asking writes no payment, so it needs no other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lookup: Option<Box<Evidence>>,
 }
 
 impl SavedPlanStep {
@@ -197,6 +204,23 @@ impl SavedPlanStep {
             why,
             "Wait for the approver, or escalate the record.",
         ))
+    }
+
+    /// Returns the plan's lookup if this step can only ask for approval, and that lookup is still the record's newest.
+    /// It must stay recent enough while its batch is sent.
+    pub fn lookup_for_request(
+        &self,
+        record: &RecordWithHistory,
+        context: &OperatorContext,
+    ) -> Option<&Evidence> {
+        let lookup = self.lookup.as_deref()?;
+        let mut requests = record.approvals.iter();
+        let longest = context.policy.evidence_freshness.0 * 4 / 5;
+        let is_usable = lookup.is_from_saved_evidence()
+            && requests.all(|request| request.state != ApprovalState::Approved)
+            && age(lookup.started_at, record.at).0 < longest
+            && (record.evidence.iter()).all(|other| other.started_at <= lookup.started_at);
+        is_usable.then_some(lookup)
     }
 
     pub fn statement(&self) -> Option<&Statement> {
@@ -255,10 +279,15 @@ impl SavedPlan {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let steps = proposals
+        let mut steps: Vec<SavedPlanStep> = proposals
             .iter()
             .filter_map(|one| one.planned.clone())
             .collect();
+        if steps.len() <= SMALL_PLAN_MAX_STEPS {
+            for step in &mut steps {
+                step.lookup = None;
+            }
+        }
         Self {
             summary: PlanSummary::from_proposals(proposals),
             file_id: None,

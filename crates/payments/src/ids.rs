@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The values that applications store in place of an order's id where there is no order.
 pub const NO_ORDER_PLACEHOLDERS: &[&str] = &["0", "-1", "00000000-0000-0000-0000-000000000000"];
 
+/// An id from the database is cut to this many characters. No B-tree index takes a longer one unless it compresses well.
+pub const MAX_ID_CHARS: usize = 4_000;
+
 macro_rules! text_id {
     ($($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
@@ -153,6 +156,22 @@ impl RecordId {
 
     pub fn is_keyless_payment(&self) -> bool {
         self.scope.as_str() == Self::PAYMENT_SCOPE
+    }
+
+    /// Whether the scope or the key may be only the start of the stored one, so that this id finds no record.
+    pub fn is_cut(&self) -> bool {
+        let parts = [self.scope.as_str(), self.key.as_str()];
+        (parts.iter()).any(|part| part.chars().count() >= MAX_ID_CHARS)
+    }
+
+    /// Returns the id as a sentence or a table shows it. One that was cut keeps only its start.
+    #[must_use]
+    pub fn abridged(&self) -> Self {
+        if !self.is_cut() {
+            return self.clone();
+        }
+        let start = |part: &str| part.chars().take(40).collect::<String>();
+        Self::new(start(self.scope.as_str()), start(self.key.as_str()) + "…")
     }
 
     pub fn of_charge(charge: &ProviderRef) -> Self {

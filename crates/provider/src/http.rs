@@ -147,6 +147,7 @@ impl HttpProvider {
             return vec![self.look_up_payment(only, &mut runner).await];
         }
         Box::pin(runner.prefetch_shared_lists()).await;
+        runner.take_known_charges_from_lists();
         self.look_up_concurrently(queries, &runner).await
     }
 
@@ -257,6 +258,11 @@ impl HttpProvider {
     /// Returns the failures since the provider's last answer, if there are any.
     pub fn outage(&self) -> Option<Outage> {
         self.client.outage()
+    }
+
+    /// Returns the number of requests that this process has sent.
+    pub fn requests_sent(&self) -> u64 {
+        self.client.requests_sent()
     }
 
     async fn look_up_payment(

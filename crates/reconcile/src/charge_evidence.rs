@@ -30,6 +30,7 @@ use payments::time::{Instant, Seconds};
 pub use candidates::{CandidateCharge, CandidateMatchStrength, LookedUpPayment};
 pub use proving::{
     AbsenceProofRequest, AbsenceUnprovenReason, ChargeQueryMethod, OrderSearchResult,
+    SEARCH_INDEX_BACKLOG,
 };
 
 /// The maximum number of charges without a paid payment row that are remembered. Beyond it, the oldest are forgotten.

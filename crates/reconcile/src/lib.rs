@@ -52,6 +52,7 @@ pub use capabilities::{
 pub use charge_evidence::{
     AbsenceProofRequest, AbsenceUnprovenReason, CandidateCharge, CandidateMatchStrength,
     ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
+    SEARCH_INDEX_BACKLOG,
 };
 pub use connected::{AccountListFailure, AccountPage, AccountSource};
 pub use coverage::merge_touching_windows;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::tracked::TrackedCharge;
 use payments::ids::{OrderId, PaymentId};
@@ -52,27 +52,39 @@ pub struct HarmlessOpenPaymentCriteria {
     pub methods: BTreeMap<String, BTreeMap<String, AbandonedPeriod>>,
     /// The provider ids whose charges were fetched and took no money. A payment that stores one of these ids also
     /// counts as abandoned.
+    #[serde(serialize_with = "as_keys")]
     pub unpaid_ids: BTreeSet<String>,
     /// The payments that were looked up individually at the provider and took no money. They also count as abandoned.
+    #[serde(serialize_with = "as_keys")]
     pub unpaid_payments: BTreeSet<PaymentId>,
     /// The payments without money that nobody has abandoned, because the service's call failed. Their outcome is unknown.
     pub failed_calls: BTreeSet<PaymentId>,
     /// The payments that must never count as abandoned, because one of their charges took money or the provider does
     /// not know their stored id.
+    #[serde(serialize_with = "as_keys")]
     pub except: BTreeSet<PaymentId>,
     /// The amount and day, as `AMOUNT:DAY`, of each charge that could not be attributed to a payment. An open payment
     /// with the same amount and day does not count as abandoned.
+    #[serde(serialize_with = "as_keys")]
     pub unattributed: BTreeSet<String>,
     /// The payments whose charge the provider is still processing, such as a direct debit, or for which it keeps an
     /// authorisation hold for a placed order. A charge that the shop still has time to record counts too.
+    #[serde(serialize_with = "as_keys")]
     pub processing: BTreeSet<PaymentId>,
     /// The payments whose finding a person has acknowledged.
+    #[serde(serialize_with = "as_keys")]
     pub acknowledged: BTreeSet<PaymentId>,
     /// The payment methods that do not go through a payment provider.
+    #[serde(serialize_with = "as_keys")]
     pub offline_methods: BTreeSet<String>,
     /// The ids of the orders that have a declined charge, and of such payments without an order. No query reads them.
     #[serde(skip)]
     pub declined: BTreeSet<String>,
+}
+
+/// Writes a set as the keys of an object. PostgreSQL's `?` finds a key by binary search, but reads an array from its start.
+fn as_keys<T: Serialize, S: Serializer>(set: &BTreeSet<T>, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_map(set.iter().map(|member| (member, ())))
 }
 
 impl HarmlessOpenPaymentCriteria {

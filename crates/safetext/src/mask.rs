@@ -36,7 +36,7 @@ impl MaskedValueKind {
 /// Masks sensitive values in text. It holds the patterns that find them, and the masks that were assigned so far.
 #[derive(Debug, Clone)]
 pub struct SensitiveDataMasker {
-    patterns: Vec<(MaskedValueKind, Regex)>,
+    patterns: Vec<(MaskedValueKind, Hint, Regex)>,
     given: AssignedMasks,
 }
 
@@ -48,41 +48,76 @@ struct AssignedMasks {
     kept: usize,
 }
 
+/// What a text must contain for a pattern to match. Most text in a snapshot is ids and times, and searching each of
+/// them with every pattern would take far longer than drawing the screen.
+#[derive(Debug, Clone, Copy)]
+enum Hint {
+    /// One of these lower-case words, in any letter case.
+    AnyOf(&'static [&'static str]),
+    /// Thirteen digits with only spaces and dashes between them.
+    DigitRun,
+}
+
+impl Hint {
+    fn is_in(self, lower_case: &str) -> bool {
+        match self {
+            Self::AnyOf(words) => words.iter().any(|word| lower_case.contains(word)),
+            Self::DigitRun => lower_case
+                .split(|c: char| !matches!(c, '0'..='9' | ' ' | '-'))
+                .any(|run| run.bytes().filter(u8::is_ascii_digit).count() >= 13),
+        }
+    }
+}
+
 /// The regular expressions that find sensitive values. Each masks its group `x` and keeps the surrounding text.
-const SENSITIVE_VALUE_PATTERNS: &[(MaskedValueKind, &str)] = &[
+const SENSITIVE_VALUE_PATTERNS: &[(MaskedValueKind, Hint, &str)] = &[
     // Credentials first: an address with a password in it also looks like an e-mail address.
-    (MaskedValueKind::Secret, r"://(?<x>[^\s/@]+)@"),
     (
         MaskedValueKind::Secret,
+        Hint::AnyOf(&["://"]),
+        r"://(?<x>[^\s/@]+)@",
+    ),
+    (
+        MaskedValueKind::Secret,
+        Hint::AnyOf(&["k_", "whsec_"]),
         r"\b(?<x>(?:sk|rk|pk|whsec)_[A-Za-z0-9_]{8,})",
     ),
-    (MaskedValueKind::Secret, r"(?i)\bbearer\s+(?<x>[^\s,;]+)"),
     (
         MaskedValueKind::Secret,
+        Hint::AnyOf(&["bearer"]),
+        r"(?i)\bbearer\s+(?<x>[^\s,;]+)",
+    ),
+    (
+        MaskedValueKind::Secret,
+        Hint::AnyOf(&["passw", "secret", "token", "api"]),
         r#"(?i)\b(?:password|passwd|secret|token|api[_-]?key)["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
     ),
     (
         MaskedValueKind::Mail,
+        Hint::AnyOf(&["@"]),
         r"(?<x>[A-Za-z0-9._%+\-]+@[A-Za-z0-9.\-]+\.[A-Za-z]{2,})",
     ),
     (
         MaskedValueKind::Customer,
+        Hint::AnyOf(&["cus"]),
         r"\b(?<x>(?:cus|cust|customer)_[A-Za-z0-9]*[0-9][A-Za-z0-9]*)",
     ),
     (
         MaskedValueKind::Customer,
+        Hint::AnyOf(&["customer"]),
         r#"(?i)\bcustomer(?:[_ ]id)?["']?\s*[=:]\s*(?<x>[^\s,;&]+)"#,
     ),
     (
         MaskedValueKind::Card,
+        Hint::DigitRun,
         r"\b(?<x>[2-6](?:[ \-]?[0-9]){12,18})\b",
     ),
 ];
 
 impl Default for SensitiveDataMasker {
     fn default() -> Self {
-        let read = |(kind, pattern): &(MaskedValueKind, &str)| {
-            Regex::new(pattern).ok().map(|regex| (*kind, regex))
+        let read = |(kind, hint, pattern): &(MaskedValueKind, Hint, &str)| {
+            Regex::new(pattern).ok().map(|regex| (*kind, *hint, regex))
         };
         Self {
             patterns: SENSITIVE_VALUE_PATTERNS.iter().filter_map(read).collect(),
@@ -148,12 +183,10 @@ impl SensitiveDataMasker {
         kinds: &[MaskedValueKind],
     ) -> Cow<'t, str> {
         let mut hidden = Cow::Borrowed(text);
-        if !may_contain_sensitive_data(text) {
-            return hidden;
-        }
+        let lower_case = text.to_ascii_lowercase();
         let Self { patterns, given } = self;
-        for (kind, pattern) in patterns {
-            if !kinds.contains(kind) || !pattern.is_match(&hidden) {
+        for (kind, hint, pattern) in patterns {
+            if !kinds.contains(kind) || !hint.is_in(&lower_case) || !pattern.is_match(&hidden) {
                 continue;
             }
             let masked = pattern.replace_all(&hidden, |found: &Captures<'_>| {
@@ -190,21 +223,6 @@ fn numbered_placeholder_for_value(
     let next = given.kept.saturating_add(known).saturating_add(1);
     let number = given.numbers.entry(named).or_insert(next);
     format!("<{} {number}>", kind.as_str())
-}
-
-/// Whether any pattern for sensitive values could match the text. Most text in a snapshot is ids and times, which need
-/// no search.
-fn may_contain_sensitive_data(text: &str) -> bool {
-    const SENSITIVE_DATA_KEYWORDS: [&str; 8] = [
-        "bearer", "passw", "secret", "token", "key", "_", "cust", "://",
-    ];
-    let digits = text.bytes().filter(u8::is_ascii_digit).count();
-    digits >= 13 || text.contains('@') || {
-        let lower = text.to_ascii_lowercase();
-        SENSITIVE_DATA_KEYWORDS
-            .iter()
-            .any(|word| lower.contains(word))
-    }
 }
 
 /// Whether the text has 13 to 19 digits and passes the Luhn check.

@@ -3,9 +3,10 @@
 -- key of its own. It is `lost` when a payment names a record that should still exist and does not. A failed record is `done` only where
 -- its payment or a stored response confirms it.
 -- version: what an action is checked against. It covers the record and all of its payments, each with its row version (xmin).
-  op.scope,
-  op.key,
-  coalesce(k.order_id, pay.order_id) AS order_id,
+-- The ids that a client may choose are cut at `MAX_ID_CHARS`.
+  left(op.scope, 4000) AS scope,
+  left(op.key, 4000) AS key,
+  left(coalesce(k.order_id, pay.order_id), 4000) AS order_id,
   coalesce(pay.id, k.payment_id) AS payment_id,
   CASE
     -- A status that no list names must not read as one of ours, because a resume would then accept it.
@@ -22,12 +23,12 @@
   coalesce(pay.status, CASE WHEN k.is_open AND k.is_unknown THEN 'unknown' END) AS payment_status,
   k.recovery_point,
   coalesce(hold.until, lease.until) AS lease_until,
-  coalesce(hold.holder, lease.holder) AS lease_holder,
+  left(coalesce(hold.holder, lease.holder), 4000) AS lease_holder,
   coalesce(k.attempt::bigint, pay.attempt::bigint) AS attempt,
   coalesce(pay.amount, k.amount) AS amount,
   CASE WHEN pay.amount IS NULL THEN coalesce(k.currency, pay.currency) ELSE pay.currency END AS currency,
   coalesce(pay.provider, k.provider) AS provider,
-  coalesce(k.provider_ref, pay.provider_ref) AS provider_ref,
+  left(coalesce(k.provider_ref, pay.provider_ref), 4000) AS provider_ref,
   least(k.created_at, pay.created_at, same.first_at, asked.first_at, called.first_at, taken.first_at) AS first_key_use,
   greatest(k.changed_at, k.locked_at, pay.changed_at, same.changed_at, CASE WHEN NOT hold.is_advisory THEN hold.at END) AS changed_at,
   hand.owner,

@@ -49,7 +49,8 @@ pub(super) async fn print(
             Some(found) if row.next == NextStep::LookUp => found.next,
             Some(_) | None => row.next,
         };
-        let mut cells = vec![record.id.scope.to_string(), record.id.key.to_string()];
+        let id = record.id.abridged();
+        let mut cells = vec![id.scope.to_string(), id.key.to_string()];
         if !has_records {
             let order = row.order_code.as_ref().or(record.order.as_ref());
             cells = vec![order.map_or_else(|| record.id.to_string(), ToString::to_string)];

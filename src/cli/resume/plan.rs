@@ -208,7 +208,7 @@ async fn look_up_all(
 ) {
     let mut advance = progress::start_progress_bar("Looking up", count, out);
     while let Some(batch) =
-        progress::showing_outages(session, Box::pin(planning.next_batch()), out).await
+        progress::while_asking("Looking up", session, Box::pin(planning.next_batch()), out).await
     {
         advance(batch.len(), out);
     }

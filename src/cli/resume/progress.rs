@@ -1,5 +1,7 @@
 //! Shows a progress bar on stderr while a large group of payments is processed, and why a provider keeps it waiting.
 
+use std::convert::Infallible;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use crate::cli::out::Out;
@@ -7,8 +9,6 @@ use document::plan::MAX_PAYMENTS_DESCRIBED;
 use engine::act::session::OperatorSession;
 use engine::clock;
 use guard::saved_plan::BulkTaskProgress;
-
-const OUTAGE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts a progress bar, and returns a function to call after each batch with the number of payments in that batch.
 pub fn start_progress_bar(
@@ -37,25 +37,31 @@ pub fn start_progress_bar(
     }
 }
 
-/// Awaits work that asks the providers, and shows their failures in the meantime.
-pub async fn showing_outages<T>(
+/// Awaits work that asks the providers. Meanwhile it shows their failures, and a terminal sees the requests counted.
+pub async fn while_asking<T>(
+    doing: &str,
     session: &OperatorSession,
     work: impl Future<Output = T>,
     out: &mut Out<'_>,
 ) -> T {
-    let mut work = std::pin::pin!(work);
     let mut shown = String::new();
-    loop {
-        if let Some(result) = clock::with_timeout(OUTAGE_CHECK_INTERVAL, &mut work).await {
-            return result;
-        }
-        let reason = session.providers.iter().find_map(|account| {
+    let watcher = |progress: BulkTaskProgress| {
+        let outage = session.providers.iter().find_map(|account| {
             let outage = account.provider().outage()?;
             Some(format!("Waiting for {}: {}", account.name(), outage.why))
         });
-        if let Some(reason) = reason.filter(|reason| *reason != shown) {
-            out.print_progress(&reason);
-            shown = reason;
+        match outage {
+            Some(reason) if reason != shown => {
+                out.print_progress(&reason);
+                shown = reason;
+            }
+            None if progress.all > MAX_PAYMENTS_DESCRIBED && Out::is_stderr_terminal() => {
+                out.print_progress(&format!("{doing} {progress}"));
+            }
+            Some(_) | None => {}
         }
-    }
+        ControlFlow::<Infallible>::Continue(())
+    };
+    let ControlFlow::Continue(result) = session.watch_lookups(work, watcher).await;
+    result
 }

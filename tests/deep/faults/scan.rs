@@ -313,14 +313,19 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying/ahead.rs",
-        "reading",
-        "reads a batch's charges by requests that are steps",
+        "crates/engine/src/group/approving.rs",
+        "join",
+        "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying/ahead.rs",
-        "earlier",
-        "reads an earlier batch's charges by requests that are steps",
+        "crates/engine/src/group/lookups.rs",
+        "reading",
+        "reads rows by queries that are steps",
+    ),
+    (
+        "crates/engine/src/group/lookups.rs",
+        "with_timeout",
+        "the watched lookups, whose requests are steps",
     ),
     (
         "crates/engine/src/group/applying/ahead.rs",

@@ -49,6 +49,10 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(monitor::backlog::MAX_BACKLOG_ROWS),
                 ),
                 (
+                    "Characters of a key or an id that are read. A record with a longer key is counted and listed, but cannot be looked up or resumed.",
+                    count(payments::ids::MAX_ID_CHARS),
+                ),
+                (
                     "Violations that are read for one rule. More are shown as `10000+`.",
                     count(reconcile::rule::MAX_VIOLATIONS_PER_RULE),
                 ),

@@ -300,7 +300,7 @@ async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_approver_and_the_approved_run_each_look_for_a_second_charge() {
+async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_charges() {
     let mut shop = after_a_crash().await;
     // A charge that names only its order needs an approver.
     shop.ground
@@ -326,15 +326,34 @@ async fn an_approver_and_the_approved_run_each_look_for_a_second_charge() {
 
     let planned = plan(&place, 0);
     assert_eq!(count_left_to_run(&planned), 41);
+    shop.stripe.take_requests();
     let asked = run(&place, &apply_words(&planned), 1).output;
     assert_eq!(asked.matches("awaiting_approval").count(), 41, "{asked}");
+    assert_eq!(shop.stripe.take_requests(), 0);
 
     shop.pay("again_115", Some(115), 1);
     let id = planned["plan"].as_str().unwrap();
-    let approved = run(&approver, &["resume", "--approve", id, "--act"], 1).output;
-    assert!(approved.contains("pi_again_115"), "{approved}");
+    let approved = run(&approver, &["resume", "--approve", id, "--act"], 0).output;
+    assert!(approved.contains("41  approved"), "{approved}");
+    let requests = shop.stripe.take_requests();
+    assert!((5..30).contains(&requests), "{requests} requests");
 
     shop.pay("again_116", Some(116), 1);
     run(&place, &apply_words(&planned), 1);
     assert_eq!(shop.open_orders().await, "ord-115 ord-116");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_that_stores_its_lookups_only_searches_too() {
+    let mut shop = after_a_crash().await;
+    let place = shop.operators_machine_with(FINISH).await;
+    let planned = run(&place, &["resume", "--all", "--act", "--json"], 0).output;
+    let planned: Value = serde_json::from_str(&planned).unwrap();
+    assert_eq!(count_left_to_run(&planned), 41);
+    let stored = "SELECT count(*) FROM unstuck.evidence";
+    assert_eq!(shop.ground.number(stored).await, 41);
+
+    shop.stripe.refund("125", 500);
+    assert_eq!(apply(&place, &planned, 1).len(), 1);
+    assert_eq!(shop.open_orders().await, "ord-125");
 }

@@ -121,6 +121,24 @@ async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
 }
 
+#[tokio::test]
+async fn stored_ids_are_read_from_the_list_of_their_time() {
+    let (mut shop, account) = after_a_crash().await;
+    let resume =
+        "UPDATE shop.payments SET state = 'paid', psp_id = 'pi_' || id WHERE state = 'new'";
+    shop.ground.run(resume).await;
+    shop.stripe.refund("10", 4_900);
+    shop.stripe.take_requests();
+
+    let mode = LookupMode::new(EvidenceFreshness::Saved, LookupPurpose::Report);
+    let read = look_up_all(&shop, &account, mode).await;
+    assert_eq!(read[0].charges()[0].class, ChargeStatusClass::Reversed);
+    for (number, evidence) in STUCK.zip(&read).skip(1) {
+        assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
+    }
+    assert_eq!(shop.stripe.take_requests_to("/v1/payment_intents/pi_25"), 0);
+}
+
 async fn sell_since_the_crash(shop: &mut Shop, count: i32) {
     let last = 999 + count;
     let sales = format!(

@@ -83,9 +83,36 @@ async fn a_killed_run_stops_its_batch_and_can_be_continued() {
     let pending = "SELECT count(*) FROM payments WHERE id LIKE 'P-20_' AND status = 'pending'";
     assert_eq!(shop.ground.number(pending).await, 2);
     shop.ground.run("DROP TRIGGER hang ON payments").await;
+    let report = |shop: &Shop| shop.place.run(&["report", "--json"]).output;
+    let open_intents = "have no outcome in the audit log (2,";
+    assert!(report(&shop).contains(open_intents), "{}", report(&shop));
     assert_results(
         &shop.apply(&plan),
         0,
         &["k-106 done", "k-201 done", "k-202 done"],
     );
+    assert!(!report(&shop).contains("audit read-back"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_huge_key_spoils_only_its_own_record() {
+    let mut shop = Shop::open().await;
+    shop.ground
+        .run(
+            "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, created_at)
+             SELECT scope, repeat('k', 100000), fingerprint, status, recovery_point, locked_until, created_at
+             FROM idempotency_keys WHERE key = 'k-106'",
+        )
+        .await;
+    let listed = shop.place.run(&["list", "stuck", "--json"]).output;
+    assert!(listed.contains("k-106") && listed.len() < 50_000);
+
+    let report = shop.place.run(&["report", "--json"]);
+    assert_eq!(report.code, 1, "{}", report.output);
+    assert!(
+        report
+            .output
+            .contains("Its key has 4000 characters or more")
+    );
+    assert!(report.output.contains("k-106"));
 }

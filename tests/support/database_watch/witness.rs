@@ -124,7 +124,11 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> ObservedCha
             .logged
             .iter()
             .partition(|logged| logged.word == "decision_closed");
-        let [logged] = own.as_slice() else {
+        // Intents may share a transaction, and so may stored lookups. Each is held to what it may change alone.
+        let are_all = |is_kind: fn(&Logged) -> bool| own.iter().all(|logged| is_kind(logged));
+        let may_share = are_all(|logged| logged.entry == "intent")
+            || are_all(|logged| logged.entry == "event" && logged.word == "lookup");
+        if own.is_empty() || (own.len() > 1 && !may_share) {
             let why = format!(
                 "{} log rows for {:?}",
                 transaction.logged.len(),
@@ -132,39 +136,41 @@ fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> ObservedCha
             );
             seen.broken.push(why);
             continue;
-        };
-        let result = logged.result.as_deref().unwrap_or("");
-        let name = format!("{} {} {result}", logged.entry, logged.word);
-        if logged.entry == "intent" {
-            intents.insert(logged.id);
         }
-        // Anybody may close what somebody else, in whatever program, left open: it changes nothing.
-        let closes = logged.result.as_deref() == Some("not done") && logged.intent.is_some();
-        if logged.entry == "outcome"
-            && !closes
-            && !logged
-                .intent
-                .is_some_and(|intent| intents.contains(&intent))
-        {
-            seen.broken.push(format!(
-                "{name}: its intent {:?} was not written before",
-                logged.intent
-            ));
+        for logged in own {
+            let result = logged.result.as_deref().unwrap_or("");
+            let name = format!("{} {} {result}", logged.entry, logged.word);
+            if logged.entry == "intent" {
+                intents.insert(logged.id);
+            }
+            // Anybody may close what somebody else, in whatever program, left open: it changes nothing.
+            let closes = logged.result.as_deref() == Some("not done") && logged.intent.is_some();
+            if logged.entry == "outcome"
+                && !closes
+                && !logged
+                    .intent
+                    .is_some_and(|intent| intents.contains(&intent))
+            {
+                seen.broken.push(format!(
+                    "{name}: its intent {:?} was not written before",
+                    logged.intent
+                ));
+            }
+            let closing =
+                (!closed.is_empty()).then(|| ("UPDATE".to_owned(), "unstuck.decision".to_owned()));
+            let is_allowed = allowed(logged).into_iter().any(|mut changes| {
+                changes.extend(closing.clone());
+                changes == transaction.changes
+            });
+            if !is_allowed {
+                seen.broken
+                    .push(format!("{name}: {:?}", transaction.changes));
+            }
+            *seen
+                .transactions
+                .entry(name.trim_end().to_owned())
+                .or_default() += 1;
         }
-        let closing =
-            (!closed.is_empty()).then(|| ("UPDATE".to_owned(), "unstuck.decision".to_owned()));
-        let is_allowed = allowed(logged).into_iter().any(|mut changes| {
-            changes.extend(closing.clone());
-            changes == transaction.changes
-        });
-        if !is_allowed {
-            seen.broken
-                .push(format!("{name}: {:?}", transaction.changes));
-        }
-        *seen
-            .transactions
-            .entry(name.trim_end().to_owned())
-            .or_default() += 1;
     }
     seen
 }

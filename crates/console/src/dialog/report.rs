@@ -10,6 +10,7 @@ use crate::msg::{ReportDraft, ReportStatus};
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
+use guard::saved_plan::BulkTaskProgress;
 use monitor::snapshot::Snapshot;
 use payments::time::Instant;
 
@@ -29,7 +30,7 @@ pub struct ReportDialog {
 
 #[derive(Debug)]
 enum Stage {
-    Reading,
+    Reading(Option<BulkTaskProgress>),
     Read(Box<ReportDraft>),
     Failed(String),
 }
@@ -39,7 +40,7 @@ impl ReportDialog {
     pub fn open(data: &ConsoleData, snapshot: &Snapshot) -> (Self, Effect) {
         let dialog = Self {
             as_of: snapshot.db_now,
-            stage: Stage::Reading,
+            stage: Stage::Reading(None),
             from: 0,
         };
         let effect = Effect::Report(
@@ -50,6 +51,12 @@ impl ReportDialog {
         (dialog, effect)
     }
 
+    pub(crate) fn on_progress(&mut self, as_of: Instant, progress: BulkTaskProgress) {
+        if as_of == self.as_of && matches!(self.stage, Stage::Reading(_)) {
+            self.stage = Stage::Reading(Some(progress));
+        }
+    }
+
     pub(crate) fn on_draft(&mut self, as_of: Instant, draft: Result<Box<ReportDraft>, String>) {
         if as_of == self.as_of {
             self.stage = draft.map_or_else(Stage::Failed, Stage::Read);
@@ -58,6 +65,9 @@ impl ReportDialog {
 
     pub(crate) fn on_command(&mut self, command: Command) -> UiRequests {
         match (command, &self.stage) {
+            (Command::Row(RowCommand::Back), Stage::Reading(_)) => {
+                UiRequests::from(Effect::StopReport).with_close_dialog_request()
+            }
             (Command::Row(RowCommand::Back), _) => DialogToOpen::Nothing.into(),
             (Command::Row(RowCommand::Move(motion)), _) => {
                 self.from = position_after_motion(self.from, motion, 5, MAX_SCROLL);
@@ -72,9 +82,11 @@ impl ReportDialog {
 
     pub fn draw(&self, data: &ConsoleData, canvas: &mut Canvas<'_>, area: Rect) {
         let lines = match &self.stage {
-            Stage::Reading => vec![Line::plain(
-                "Asking the provider about each affected payment.",
-            )],
+            Stage::Reading(progress) => {
+                let asking = "Asking the provider about the affected payments. Esc stops that.";
+                let bar = progress.map(|progress| Line::plain(progress.to_string()));
+                [Line::plain(asking)].into_iter().chain(bar).collect()
+            }
             Stage::Read(draft) => summary_lines(draft),
             Stage::Failed(why) => vec![Line::new(
                 StyleRole::Unknown,

@@ -132,6 +132,7 @@ pub fn end_run(console: &mut Console, statuses: [PlanStepStatus; 3]) {
     };
     let reports = statuses.into_iter().enumerate().map(report).collect();
     let progress = BulkTaskProgress {
+        requests: 0,
         done: 3,
         ..BulkTaskProgress::with_total(3)
     };

@@ -1,5 +1,9 @@
 //! Copying and exporting what is on screen.
 
+use console::Msg;
+use console::keys::key::{Chord, Key};
+use guard::saved_plan::BulkTaskProgress;
+
 use crate::support::console::Console;
 use crate::support::samples::incident;
 
@@ -53,4 +57,20 @@ fn every_list_is_exported_as_it_is_shown() {
         2,
         "the head and the one row"
     );
+}
+
+#[test]
+fn a_report_shows_its_progress_and_stops_at_escape() {
+    let mut console = Console::showing(incident());
+    console.send(Msg::Key(Chord::without_modifier(Key::Char('e'))));
+    let progress = BulkTaskProgress {
+        requests: 45,
+        ..BulkTaskProgress::with_total(120)
+    };
+    console.send(Msg::ReportProgress(incident().db_now, progress));
+    console.shows("0 of 120, after 45 requests");
+
+    console.send(Msg::Key(Chord::without_modifier(Key::Esc)));
+    assert_eq!(console.effects.last().unwrap(), "StopReport");
+    console.shows_not("Incident report");
 }

@@ -9,7 +9,7 @@ use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::load_state_and_calibrate;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::mode::{LookupMode, LookupPurpose};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
 use crate::service_store::ServiceStore;
 use futures_util::future::join;
@@ -17,12 +17,12 @@ use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{PlanOrigin, PlanStepResult, PlanStepStatus};
+use guard::saved_plan::{BulkTaskProgress, PlanOrigin, PlanStepResult, PlanStepStatus};
 use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
 use payments::evidence::Evidence;
-use payments::ids::RecordId;
+use payments::ids::{MAX_ID_CHARS, RecordId};
 use payments::policy::OperatorContext;
 use payments::record::Record;
 use store::RecordUse;
@@ -40,6 +40,8 @@ pub struct OperatorSession {
     /// Whether the operator has asked to stop the work in progress.
     interrupted: watch::Sender<bool>,
     pub providers: Vec<Arc<ProviderAccountContext>>,
+    /// How far the newest job has got with its lookups.
+    pub(crate) progress: watch::Sender<BulkTaskProgress>,
     pub(super) statements: Mutex<SessionStatements>,
     pub(super) open_payments: OnceCell<OpenPayments>,
 }
@@ -55,8 +57,21 @@ pub enum RecordProcessingError {
         "There is no record {0}. Check both the scope and the key; unstuck list stuck shows them."
     )]
     NoRecord(RecordId),
+    #[error(
+        "Its key has {MAX_ID_CHARS} characters or more, so it cannot be read. Finish it in your service."
+    )]
+    KeyTooLong,
     #[error("The lookup failed. {0}")]
     LookUp(String),
+}
+
+impl RecordProcessingError {
+    fn not_found(id: &RecordId) -> Self {
+        if id.is_cut() {
+            return Self::KeyTooLong;
+        }
+        Self::NoRecord(id.clone())
+    }
 }
 
 impl From<RecordProcessingError> for PlanStepResult {
@@ -65,10 +80,21 @@ impl From<RecordProcessingError> for PlanStepResult {
             RecordProcessingError::Store(_) => PlanStepStatus::NotKnown,
             RecordProcessingError::Refused(_)
             | RecordProcessingError::NoRecord(_)
+            | RecordProcessingError::KeyTooLong
             | RecordProcessingError::LookUp(_) => PlanStepStatus::Skipped,
         };
         Self::new(status, why.to_string())
     }
+}
+
+/// Which records are read again once their lookups are stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reread {
+    /// A change is decided from rows that were read after its lookup.
+    All,
+    /// Only those whose lookup has revealed an id. This is enough for a request or an approval, since neither writes a
+    /// payment, and the database checks the rows' version for both.
+    WithNewIds,
 }
 
 /// An idempotency record as it was read after a provider lookup, and the result of that lookup.
@@ -99,6 +125,7 @@ impl OperatorSession {
             server,
             interrupted: watch::Sender::new(false),
             providers,
+            progress: watch::Sender::default(),
             statements: Mutex::default(),
             open_payments: OnceCell::new(),
         })
@@ -154,7 +181,7 @@ impl OperatorSession {
         ))
         .await;
         let record = self.store.load_record_with_history(id).await?;
-        record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))
+        record.ok_or_else(|| RecordProcessingError::not_found(id))
     }
 
     /// Reads several records, and returns them in the same order. A record that cannot be read fails alone.
@@ -177,7 +204,7 @@ impl OperatorSession {
             match self.store.load_records(batch, purpose).await {
                 Ok(records) => {
                     for (id, record) in batch.iter().zip(records) {
-                        all.push(record.ok_or_else(|| RecordProcessingError::NoRecord(id.clone())));
+                        all.push(record.ok_or_else(|| RecordProcessingError::not_found(id)));
                     }
                     batches.note_success();
                 }
@@ -269,7 +296,11 @@ impl OperatorSession {
         storage: LookupStorage,
         mode: LookupMode<'_>,
     ) -> Vec<RecordLookupResult> {
-        if let [only] = records.as_slice() {
+        // One record has a way of its own, which is only as fresh as its storage demands, and may be refused.
+        if let [only] = records.as_slice()
+            && mode.freshness == storage.lookup_mode().freshness
+            && mode.purpose != LookupPurpose::Report
+        {
             return vec![Box::pin(self.look_up_single_record(only, storage)).await];
         }
         let mut looked_up = look_up_idempotency_records(
@@ -294,19 +325,23 @@ impl OperatorSession {
         };
         let mut all: Vec<RecordLookupResult> = looked_up.into_iter().map(answered).collect();
         if storage == LookupStorage::Database {
-            self.store_lookups_in_batches(&mut all).await;
+            self.store_lookups_in_batches(&mut all, Reread::All).await;
         }
         all
     }
 
-    pub(crate) async fn store_lookups_in_batches(&self, all: &mut [RecordLookupResult]) {
+    pub(crate) async fn store_lookups_in_batches(
+        &self,
+        all: &mut [RecordLookupResult],
+        reread: Reread,
+    ) {
         for some in all.chunks_mut(LOOK_UP_STORE_BATCH_SIZE) {
-            self.store_lookups(some).await;
+            self.store_lookups(some, reread).await;
         }
     }
 
-    /// Stores the results of provider lookups, and replaces each idempotency record by a copy that is read afterwards.
-    async fn store_lookups(&self, all: &mut [RecordLookupResult]) {
+    /// Stores the results of provider lookups, and gives each record its stored lookup.
+    async fn store_lookups(&self, all: &mut [RecordLookupResult], reread: Reread) {
         let mut pending = Vec::new();
         let mut armed = Vec::new();
         for slot in all {
@@ -328,9 +363,22 @@ impl OperatorSession {
         let lookups: Vec<_> = armed.into_iter().zip(evidence).collect();
         let stored = self.store.store_lookup_results(lookups).await;
         let stored = stored.unwrap_or_else(|error| vec![Err(format!("{error}.")); pending.len()]);
-        let ids: Vec<RecordId> = pending.iter().map(|(id, ..)| id.clone()).collect();
+        let (mut ids, mut outdated) = (Vec::new(), Vec::new());
+        for ((id, mut evidence, slot), stored) in pending.into_iter().zip(stored) {
+            if let (Reread::WithNewIds, Ok(number), Ok((record, own))) =
+                (reread, &stored, &mut *slot)
+                && !self.store.learn_from_lookup(&record.detail, &evidence)
+            {
+                evidence.id = Some(*number);
+                own.id = evidence.id;
+                record.evidence.insert(0, evidence);
+                continue;
+            }
+            ids.push(id);
+            outdated.push((evidence, slot, stored));
+        }
         let after = self.read_records(&ids).await;
-        for (((_, evidence, slot), stored), after) in pending.into_iter().zip(stored).zip(after) {
+        for ((evidence, slot, stored), after) in outdated.into_iter().zip(after) {
             *slot = stored
                 .map_err(RecordProcessingError::LookUp)
                 .and(after)

@@ -30,17 +30,16 @@ use store::audit::contradictions::ContradictedChange;
 use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
 
 use super::canary::blocking_reason_from_earlier_runs;
-use super::watcher::BatchProgressReporter;
 use super::{BATCH_SIZE, lookup_mode_for_steps};
 use crate::act::executor::LookupStorage;
-use crate::act::session::{OperatorSession, RecordLookupResult, is_provider_unreachable};
+use crate::act::session::{OperatorSession, RecordLookupResult, Reread, is_provider_unreachable};
 use crate::clock;
 use crate::lookup::mode::{EvidenceFreshness, LookupMode};
 use crate::lookup::other_purchases;
 use ahead::{BATCHES_AHEAD, BatchesAhead, LaterBatch, Rows, alongside, read_rows};
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
-use verifying::{approval_request_result, verified_step_result};
+use verifying::verified_step_result;
 
 pub use resending::WAIT_FOR_HANDLER;
 pub use retrying::WAIT_FOR_QUEUE;
@@ -53,9 +52,6 @@ const FIRST_BATCH_SIZE: usize = 10;
 /// The batch size for plan steps that only request approval. Such a batch changes no payment, so no single payment has
 /// to be tried first as a test.
 const APPROVAL_REQUEST_BATCH_SIZE: usize = 500;
-
-/// In a resume plan of up to this many payments, the provider is asked once more before every change.
-pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
 /// The time to wait for the service to record the payment after the configured resume command has run. The
 /// command may only have asked the provider to send a webhook.
@@ -86,7 +82,8 @@ pub struct ApplyPlanJob<'a> {
     earlier: Vec<ContradictedChange>,
     /// The reason why this resume plan may change nothing, if an earlier run had a result that contradicted its plan.
     objection: Option<String>,
-    watcher: BatchProgressReporter<'a>,
+    /// It is told how many payments of the current batch have been sent.
+    on_sent: Box<dyn Fn(usize) + Send + Sync + 'a>,
     ahead: BatchesAhead<'a>,
     write_session: Option<WriteSessionKeeper>,
     trial: Trial,
@@ -160,7 +157,7 @@ impl<'a> ApplyPlanJob<'a> {
             applied,
             verified: BTreeSet::new(),
             halted: None,
-            watcher: BatchProgressReporter::default(),
+            on_sent: Box::new(drop),
             ahead: BatchesAhead::default(),
             write_session: None,
             trial: Trial::Untried,
@@ -169,12 +166,11 @@ impl<'a> ApplyPlanJob<'a> {
         })
     }
 
-    /// Sets a callback that is told the progress within each batch. Reporting that progress costs more database round
-    /// trips.
+    /// Sets a callback that is told the progress within a batch that is sent in parts.
     #[must_use]
     pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
-        let watcher = BatchProgressReporter::new(report);
-        Self { watcher, ..self }
+        let on_sent = Box::new(report);
+        Self { on_sent, ..self }
     }
 
     /// Gives a service that queues its work up to this long for each resent or retried payment.
@@ -263,7 +259,8 @@ impl<'a> ApplyPlanJob<'a> {
         if planned_external_command(&first.promises).is_some() {
             return 1;
         }
-        if self.rest.len() > BATCH_SIZE && self.has_no_approval(1).await {
+        if self.rest.len() > BATCH_SIZE && self.verified.is_empty() && self.has_no_approval(1).await
+        {
             return APPROVAL_REQUEST_BATCH_SIZE;
         }
         if self.rest.len() == self.plan.steps().len() {
@@ -301,12 +298,11 @@ impl<'a> ApplyPlanJob<'a> {
 
     /// Returns the batches to read ahead, after the first `queued` of the remaining ones.
     fn later_batches(&self, queued: usize) -> Vec<LaterBatch<'a>> {
-        let may_only_ask = self.plan.only_requests_approval(&[]) && self.verified.is_empty();
         // A step with a command, a webhook or a `none` has batches of another size.
         let has_own_size = |step: &SavedPlanStep| {
             planned_external_command(&step.promises).is_some() || step.denies_charge()
         };
-        if self.objection.is_some() || may_only_ask || self.rest.iter().any(has_own_size) {
+        if self.objection.is_some() || self.rest.iter().any(has_own_size) {
             return Vec::new();
         }
         let shares_readings = self.lookup_mode().is_for_large_plan();
@@ -327,11 +323,11 @@ impl<'a> ApplyPlanJob<'a> {
     }
 
     /// Whether this is the first run of a large plan, which is all but certain to ask the provider afresh.
-    fn will_look_up_many(&self) -> bool {
+    fn will_look_up_many(&self, batch: usize) -> bool {
         self.rest.len() > BATCH_SIZE
             && self.applied.is_empty()
             && self.objection.is_none()
-            && !self.plan.only_requests_approval(&[])
+            && batch <= BATCH_SIZE
     }
 
     fn lookup_mode(&self) -> LookupMode<'static> {
@@ -361,7 +357,7 @@ impl<'a> ApplyPlanJob<'a> {
         let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
         let (rows, readings) = match ahead.take(&steps).await {
             Some(read) => read,
-            None if self.will_look_up_many() => {
+            None if self.will_look_up_many(steps.len()) => {
                 let reading = read_rows(session, &steps);
                 let rows = Box::pin(session.calibrate_during(reading, self.lookup_mode())).await;
                 (rows, Vec::new())
@@ -371,11 +367,14 @@ impl<'a> ApplyPlanJob<'a> {
         let (due, records) = ahead
             .during(Box::pin(self.precheck_steps(slots, rows)))
             .await;
+        let requesting = Box::pin(self.request_with_planned_lookups(due, records));
+        let (due, records) = ahead.during(requesting).await;
+        let only_asks = self.plan.only_requests_approval(&records);
         let mut mode = LookupMode {
             ahead: &readings,
             ..self.lookup_mode().for_batch(records.len(), self.rest.len())
         };
-        if mode.is_for_large_plan() && self.plan.only_requests_approval(&records) {
+        if mode.is_for_large_plan() && only_asks {
             // The approver's lookup and the run's own will be fresh.
             mode.freshness = EvidenceFreshness::Saved;
         }
@@ -394,13 +393,45 @@ impl<'a> ApplyPlanJob<'a> {
             answers
         };
         // Reading ahead needs the saved charges, the calibration and the choice of a reading, which the first lookup brings.
-        let later = self.later_batches(ahead.count());
+        let later = if only_asks {
+            Vec::new()
+        } else {
+            self.later_batches(ahead.count())
+        };
         let mut writing = Box::pin(maybe_done(async {
-            session.store_lookups_in_batches(&mut answers).await;
+            session
+                .store_lookups_in_batches(&mut answers, Reread::All)
+                .await;
             self.plan_again_and_write(due, answers).await;
         }));
         alongside(Box::pin(ahead.extend(session, later)), &mut writing).await;
         ahead.during(writing).await;
+    }
+
+    /// Asks for approval of those steps whose plan has a lookup for that, and returns the others.
+    async fn request_with_planned_lookups<'s>(
+        &mut self,
+        due: Vec<&'s mut PlanStepWithResult<'a>>,
+        records: Vec<RecordWithHistory>,
+    ) -> (Vec<&'s mut PlanStepWithResult<'a>>, Vec<RecordWithHistory>) {
+        let session = self.session;
+        let (mut asking, mut answers, mut others) = (Vec::new(), Vec::new(), Vec::new());
+        for (slot, record) in due.into_iter().zip(records) {
+            if let Some(lookup) = slot.step.lookup_for_request(&record, &session.context) {
+                answers.push(Ok((record, lookup.clone())));
+                asking.push(slot);
+            } else {
+                others.push((slot, record));
+            }
+        }
+        if !asking.is_empty() {
+            (self.write_session).get_or_insert_with(|| session.store.keep_write_session());
+            session
+                .store_lookups_in_batches(&mut answers, Reread::WithNewIds)
+                .await;
+            self.plan_again_and_write(asking, answers).await;
+        }
+        others.into_iter().unzip()
     }
 
     async fn plan_again_and_write(
@@ -444,12 +475,7 @@ impl<'a> ApplyPlanJob<'a> {
                 Err(why) => slot.result = Some(why.into()),
             }
         }
-        let outcomes = self
-            .watcher
-            .send_approval_actions(self.session, requests)
-            .await;
-        self.verify_outcomes(asking, outcomes, approval_request_result)
-            .await;
+        Box::pin(self.send_requests(asking, requests)).await;
         self.apply_changes(changes).await;
     }
 

@@ -1,23 +1,29 @@
 //! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own lookup.
 
+use futures_util::future::join;
 use guard::approval::{ApprovalRequest, ApprovalState};
-use guard::plan_line::{PlanEffectVerification, PlanLine};
+use guard::plan_line::{PlanEffectVerification, PlanLine, planned_correction};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
     ApprovalReviewDecision, ApprovalVerdict, PlanStepReport, PlanStepResult, PlanStepStatus,
 };
 use payments::ids::RecordId;
+use payments::resume::ResumeKind;
+use store::WriteSessionKeeper;
 
-use super::watcher::BatchProgressReporter;
-use super::{BATCH_SIZE, lookup_mode_for_steps};
+use super::{BATCH_SIZE, LookupJob, lookup_mode_for_steps};
 use crate::act::executor::LookupStorage;
-use crate::act::session::{OperatorSession, RecordProcessingError};
+use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError, Reread};
+use crate::lookup::mode::LookupPurpose;
 
 pub struct BulkApprovalJob<'a> {
     session: &'a OperatorSession,
     ruling: &'a ApprovalReviewDecision,
     rest: &'a [ApprovalRequest],
-    watcher: BatchProgressReporter<'a>,
+    lookups: LookupJob<'a>,
+    /// The lookups of the next batch, which were made while the last one was written.
+    ahead: Option<Vec<RecordLookupResult>>,
+    write_session: Option<WriteSessionKeeper>,
 }
 
 /// An approval request of the current batch and its result so far.
@@ -25,19 +31,43 @@ type ApprovalRequestWithResult<'a> = (&'a ApprovalRequest, PlanStepResult);
 
 impl<'a> BulkApprovalJob<'a> {
     pub fn new(session: &'a OperatorSession, ruling: &'a ApprovalReviewDecision) -> Self {
+        let requests = ruling.requests();
+        let steps = requests
+            .iter()
+            .map(|request| request.action.parse().unwrap_or_default());
+        let mut mode = lookup_mode_for_steps(steps);
+        if mode.is_for_large_plan() && requests.iter().all(only_marks_as_paid) {
+            mode.purpose = LookupPurpose::BeforeRun;
+        }
+        // The lookups of a group are stored with its decisions, so that the next batch can be looked up meanwhile.
+        let storage = match requests {
+            [_] => LookupStorage::Database,
+            _ => LookupStorage::Memory,
+        };
+        let mut ids = Vec::new();
+        for request in requests
+            .iter()
+            .filter(|request| is_due(session, ruling, request))
+        {
+            // The requester may have named the order. It is shown with the request, so the approval covers it too.
+            if let Some(order) = &request.order {
+                session.store.remember_order_id(&request.id, order.clone());
+            }
+            if let Some(statement) = request.statement() {
+                session.set_statement(&request.id, statement);
+            }
+            ids.push(request.id.clone());
+        }
+        let mut lookups = LookupJob::new(session, storage, mode);
+        lookups.queue(ids);
         Self {
             session,
             ruling,
-            rest: ruling.requests(),
-            watcher: BatchProgressReporter::default(),
+            rest: requests,
+            lookups,
+            ahead: None,
+            write_session: (requests.len() > 1).then(|| session.store.keep_write_session()),
         }
-    }
-
-    /// Reports the progress within each batch, at the price of more round trips.
-    #[must_use]
-    pub fn with_progress_callback(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
-        let watcher = BatchProgressReporter::new(report);
-        Self { watcher, ..self }
     }
 
     /// Returns the result of an approval request in its current state, without deciding it.
@@ -76,7 +106,39 @@ impl<'a> BulkApprovalJob<'a> {
                 Err(refused) => slot.1 = RecordProcessingError::from(refused).into(),
             }
         }
-        Box::pin(self.decide_requests(waiting)).await;
+        let (session, ruling) = (self.session, self.ruling);
+        if ruling.verdict() == ApprovalVerdict::Approve {
+            let answers = match self.ahead.take() {
+                Some(answers) => answers,
+                None => Box::pin(self.look_up(requests)).await,
+            };
+            let is_stored = self.lookups.storage == LookupStorage::Database;
+            let reread = if self.lookups.mode.purpose == LookupPurpose::BeforeRun {
+                Reread::WithNewIds
+            } else {
+                Reread::All
+            };
+            let approving = async {
+                let mut answers = answers;
+                if !is_stored {
+                    session.store_lookups_in_batches(&mut answers, reread).await;
+                }
+                let records = answers.into_iter().map(|answer| Ok(answer?.0));
+                decide_requests(session, ruling, waiting, records.collect()).await;
+            };
+            let next = self.rest.chunks(BATCH_SIZE).next().unwrap_or_default();
+            let (ahead, ()) = join(Box::pin(self.look_up(next)), Box::pin(approving)).await;
+            self.ahead = Some(ahead);
+        } else {
+            let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.0.id.clone()).collect();
+            let records = session.read_records(&ids).await;
+            Box::pin(decide_requests(session, ruling, waiting, records)).await;
+        }
+        if self.rest.is_empty()
+            && let Some(keeper) = self.write_session.take()
+        {
+            keeper.close().await;
+        }
         let report = |(request, result): ApprovalRequestWithResult<'_>| PlanStepReport {
             id: request.id.clone(),
             step: request.action.clone(),
@@ -85,76 +147,94 @@ impl<'a> BulkApprovalJob<'a> {
         Some(slots.into_iter().map(report).collect())
     }
 
-    async fn decide_requests(&self, slots: Vec<&mut ApprovalRequestWithResult<'a>>) {
-        let session = self.session;
-        for (request, _) in slots.iter().map(|slot| &**slot) {
-            // The requester may have named the order. It is shown with the request, so the approval covers it too.
-            if let Some(order) = &request.order {
-                session.store.remember_order_id(&request.id, order.clone());
+    /// Looks up those of the next requests that are due for a decision.
+    async fn look_up(&mut self, next: &[ApprovalRequest]) -> Vec<RecordLookupResult> {
+        let due = next
+            .iter()
+            .filter(|request| is_due(self.session, self.ruling, request));
+        self.lookups.at_once = due.count();
+        if self.lookups.at_once == 0 {
+            return Vec::new();
+        }
+        let batch = self.lookups.next_batch().await.unwrap_or_default();
+        batch
+            .into_iter()
+            .map(|(_, looked_up)| looked_up?.1)
+            .collect()
+    }
+}
+
+fn is_due(
+    session: &OperatorSession,
+    ruling: &ApprovalReviewDecision,
+    request: &ApprovalRequest,
+) -> bool {
+    request.state == ApprovalState::Waiting
+        && ruling
+            .precheck_approval_request(request, &session.context)
+            .is_ok()
+}
+
+/// The run looks for a second charge before it marks a payment as paid. Every other step needs the approver's whole lookup.
+fn only_marks_as_paid(request: &ApprovalRequest) -> bool {
+    let plan = request.plan.as_ref();
+    request.action == ResumeKind::Adopt.as_str()
+        && plan.is_some_and(|plan| planned_correction(&plan.promises).is_none())
+}
+
+/// Sends the decisions, and reads the requests back. For an approval, each record holds the approver's stored lookup.
+async fn decide_requests(
+    session: &OperatorSession,
+    ruling: &ApprovalReviewDecision,
+    slots: Vec<&mut ApprovalRequestWithResult<'_>>,
+    records: Vec<Result<RecordWithHistory, RecordProcessingError>>,
+) {
+    let (slots, records) = record_errors_and_keep_successes(slots, records);
+    let planned = slots.iter().zip(records).map(|(slot, record)| {
+        let action = ruling.action_for_request(slot.0, &record, &session.context)?;
+        Ok::<_, RecordProcessingError>((action, record))
+    });
+    let planned = planned.collect();
+    let (slots, planned) = record_errors_and_keep_successes(slots, planned);
+    let (actions, records): (Vec<_>, Vec<_>) = planned.into_iter().unzip();
+    let outcomes = session.store.submit_approval_actions(actions).await;
+    let sent = outcomes.into_iter().zip(records).map(|(outcome, record)| {
+        PlanStepResult::from_refused_or_unknown_outcome(outcome).map_or(Ok(record), Err)
+    });
+    let (slots, mut records) = record_errors_and_keep_successes(slots, sent.collect());
+    let ids: Vec<RecordId> = slots.iter().map(|slot| slot.0.id.clone()).collect();
+    match session.store.approvals_of_records(&ids).await {
+        Ok(all) => {
+            for (record, approvals) in records.iter_mut().zip(all) {
+                record.approvals = approvals;
             }
-            if let Some(statement) = request.statement() {
-                session.set_statement(&request.id, statement);
+        }
+        Err(why) => {
+            for (_, result) in slots {
+                *result = RecordProcessingError::from(why.clone()).into();
             }
-        }
-        let read = self.read_records_awaiting_approval(&slots).await;
-        let (mut slots, mut records) = record_errors_and_keep_successes(slots, read);
-        if self.ruling.verdict() == ApprovalVerdict::Approve {
-            let requests = self.ruling.requests().iter();
-            let mode = lookup_mode_for_steps(
-                requests.map(|request| request.action.parse().unwrap_or_default()),
-            );
-            let answers = session
-                .look_up_at_providers(records, LookupStorage::Database, mode)
-                .await;
-            let answers = answers
-                .into_iter()
-                .map(|answer| answer.map(|(record, _)| record));
-            (slots, records) = record_errors_and_keep_successes(slots, answers.collect());
-        }
-        let mut actions = Vec::new();
-        for (slot, record) in slots.iter().zip(&records) {
-            actions.push(
-                self.ruling
-                    .action_for_request(slot.0, record, &session.context)
-                    .map_err(RecordProcessingError::from),
-            );
-        }
-        let (slots, actions) = record_errors_and_keep_successes(slots, actions);
-        let outcomes = self.watcher.send_approval_actions(session, actions).await;
-        let outcomes = outcomes.into_iter().map(|outcome| {
-            PlanStepResult::from_refused_or_unknown_outcome(outcome).map_or(Ok(()), Err)
-        });
-        let (slots, _) = record_errors_and_keep_successes(slots, outcomes.collect());
-        let read = self.read_records_awaiting_approval(&slots).await;
-        let (slots, records) = record_errors_and_keep_successes(slots, read);
-        let (state, status) = match self.ruling.verdict() {
-            ApprovalVerdict::Approve => (ApprovalState::Approved, PlanStepStatus::Approved),
-            ApprovalVerdict::Refuse => (ApprovalState::Refused, PlanStepStatus::Refused),
-            ApprovalVerdict::Withdraw => (ApprovalState::Withdrawn, PlanStepStatus::Withdrawn),
-        };
-        for ((request, result), after) in slots.into_iter().zip(records) {
-            let answered = PlanLine::Answered {
-                request: request.number,
-                state,
-            };
-            *result = match answered.verify_effect(&after) {
-                PlanEffectVerification::Yes(detail) => PlanStepResult::new(status, detail),
-                PlanEffectVerification::No(detail) => {
-                    PlanStepResult::new(PlanStepStatus::Contradicted, detail)
-                }
-                PlanEffectVerification::NotKnown(detail) => {
-                    PlanStepResult::new(PlanStepStatus::NotKnown, detail)
-                }
-            };
+            return;
         }
     }
-
-    async fn read_records_awaiting_approval(
-        &self,
-        slots: &[&mut ApprovalRequestWithResult<'a>],
-    ) -> Vec<Result<RecordWithHistory, RecordProcessingError>> {
-        let ids: Vec<RecordId> = slots.iter().map(|slot| slot.0.id.clone()).collect();
-        self.session.read_records(&ids).await
+    let (state, status) = match ruling.verdict() {
+        ApprovalVerdict::Approve => (ApprovalState::Approved, PlanStepStatus::Approved),
+        ApprovalVerdict::Refuse => (ApprovalState::Refused, PlanStepStatus::Refused),
+        ApprovalVerdict::Withdraw => (ApprovalState::Withdrawn, PlanStepStatus::Withdrawn),
+    };
+    for ((request, result), after) in slots.into_iter().zip(records) {
+        let answered = PlanLine::Answered {
+            request: request.number,
+            state,
+        };
+        *result = match answered.verify_effect(&after) {
+            PlanEffectVerification::Yes(detail) => PlanStepResult::new(status, detail),
+            PlanEffectVerification::No(detail) => {
+                PlanStepResult::new(PlanStepStatus::Contradicted, detail)
+            }
+            PlanEffectVerification::NotKnown(detail) => {
+                PlanStepResult::new(PlanStepStatus::NotKnown, detail)
+            }
+        };
     }
 }
 

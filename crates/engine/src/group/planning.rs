@@ -16,17 +16,13 @@ use payments::pool::StatementTable;
 use payments::resume::{NamedStep, UnchargedStep};
 use payments::time::Seconds;
 
-use super::BATCH_SIZE;
+use super::LookupJob;
 use crate::act::executor::LookupStorage;
 use crate::act::pool::LookedUp;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
-use crate::lookup::mode::{LookupMode, LookupPurpose};
-use crate::lookup::other_purchases;
+use crate::lookup::mode::LookupPurpose;
 use reconcile::ReconciliationFinding;
-
-/// The number of payments that are looked up together, and share the provider's lists.
-const LOOK_UP_BATCH_SIZE: usize = 500;
 
 /// A first lookup may come too soon after the last attempt to count, so a proof can take two pauses.
 const MAX_PAUSES: usize = 2;
@@ -61,13 +57,9 @@ pub struct BulkProposals {
 
 pub struct PlanningJob<'a> {
     session: &'a OperatorSession,
-    storage: LookupStorage,
-    mode: LookupMode<'static>,
-    /// The payments that are still to be looked up, oldest first.
-    ids: Vec<RecordId>,
+    lookups: LookupJob<'a>,
     named: Option<NamedStep>,
     proving: Option<Proving>,
-    at_once: usize,
     proposals: Vec<ProposedRecoveryStep>,
     /// The payments that only a statement can end.
     unstated: LookedUp,
@@ -79,14 +71,14 @@ pub struct PlanningJob<'a> {
 
 impl<'a> PlanningJob<'a> {
     pub fn new(session: &'a OperatorSession, ids: &[RecordId], storage: LookupStorage) -> Self {
+        let mut lookups = LookupJob::new(session, storage, storage.lookup_mode());
+        lookups.searches_other_purchases = true;
+        lookups.queue(ids.to_vec());
         Self {
             session,
-            storage,
-            mode: storage.lookup_mode(),
-            ids: ids.to_vec(),
+            lookups,
             named: None,
             proving: None,
-            at_once: LOOK_UP_BATCH_SIZE,
             proposals: Vec::new(),
             unstated: LookedUp::default(),
             is_for_table: false,
@@ -94,14 +86,15 @@ impl<'a> PlanningJob<'a> {
         }
     }
 
-    /// Leaves it to the run to rule out a second charge, where that saves requests. Lookups that are stored keep their
-    /// whole proof, and so do steps that no run can follow, as before `install`.
+    /// Leaves it to the run to rule out a second charge, where that saves requests. Steps that no run can follow, as
+    /// before `install`, keep their whole proof.
     #[must_use]
     pub fn followed_by_run(mut self) -> Self {
-        if self.storage == LookupStorage::Memory
-            && self.session.resume_unavailable_reason().is_none()
-        {
-            self.mode.purpose = LookupPurpose::LargePlan;
+        if self.session.resume_unavailable_reason().is_none() {
+            self.lookups.mode.purpose = match self.lookups.storage {
+                LookupStorage::Memory => LookupPurpose::LargePlan,
+                LookupStorage::Database => LookupPurpose::BeforeRun,
+            };
         }
         self
     }
@@ -156,7 +149,11 @@ impl<'a> PlanningJob<'a> {
     /// Sets how many payments are looked up in one batch. With smaller batches a progress bar moves sooner, but the
     /// database is asked more often.
     pub fn set_batch_size(&mut self, at_once: usize) {
-        self.at_once = at_once;
+        self.lookups.at_once = at_once;
+    }
+
+    pub fn storage(&self) -> LookupStorage {
+        self.lookups.storage
     }
 
     /// Whether the payments that were looked up so far give a plan that leaves corrections out.
@@ -169,8 +166,9 @@ impl<'a> PlanningJob<'a> {
 
     /// Goes on with more payments, after all earlier ones were looked up. Returns their number.
     pub fn queue(&mut self, ids: Vec<RecordId>) -> usize {
-        self.ids = ids;
-        self.ids.len()
+        let count = ids.len();
+        self.lookups.queue(ids);
+        count
     }
 
     /// Allows this step, if one is given. A step without a charge is planned alone, and its lookups are stored as its proof.
@@ -188,12 +186,10 @@ impl<'a> PlanningJob<'a> {
             pauses_made: 0,
             settling: Vec::new(),
         };
-        Self {
-            proving: Some(proving),
-            storage: LookupStorage::Database,
-            mode: LookupStorage::Database.lookup_mode(),
-            ..self
-        }
+        self.proving = Some(proving);
+        self.lookups.storage = LookupStorage::Database;
+        self.lookups.mode = LookupStorage::Database.lookup_mode();
+        self
     }
 
     /// Returns the wait that the proofs need once all batches are done, if so many pauses have gone before.
@@ -232,9 +228,10 @@ impl<'a> PlanningJob<'a> {
         let proving = self.proving.as_mut()?;
         proving.pauses_made += 1;
         proving.pause = Seconds(0);
-        self.ids = std::mem::take(&mut proving.unproven);
+        let ids = std::mem::take(&mut proving.unproven);
         self.proposals
-            .retain(|proposal| !self.ids.contains(&proposal.record.id));
+            .retain(|proposal| !ids.contains(&proposal.record.id));
+        self.lookups.queue(ids);
         Some(pause)
     }
 
@@ -283,47 +280,25 @@ impl<'a> PlanningJob<'a> {
 
     /// Looks up the next batch of payments at the provider. Returns the result for each, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, RecordLookupResult)>> {
-        if self.ids.is_empty() {
-            return None;
-        }
-        let ids: Vec<RecordId> = self.ids.drain(..self.at_once.min(self.ids.len())).collect();
+        let batch = Box::pin(self.lookups.next_batch()).await?;
         let context = &self.session.context;
-        let mut records = Vec::new();
-        let mut results = Vec::with_capacity(ids.len());
-        let reading = self.session.read_records(&ids);
-        let rows = if ids.len() > BATCH_SIZE {
-            Box::pin(self.session.calibrate_during(reading, self.mode)).await
-        } else {
-            reading.await
-        };
-        for (id, read) in ids.iter().zip(rows) {
-            match read {
-                Ok(record) => records.push(record),
+        let mut results = Vec::with_capacity(batch.len());
+        for (id, looked_up) in batch {
+            let (before, answer) = match looked_up {
+                Ok(both) => both,
                 Err(why) => {
-                    self.gaps.push(format!("{id} was left out. {why}"));
-                    results.push((id.clone(), Err(why)));
+                    self.gaps
+                        .push(format!("{} was left out. {why}", id.abridged()));
+                    results.push((id, Err(why)));
+                    continue;
                 }
-            }
-        }
-        let mut answers = Box::pin(self.session.look_up_at_providers(
-            records.clone(),
-            self.storage,
-            self.mode.for_batch(ids.len(), self.ids.len()),
-        ))
-        .await;
-        Box::pin(other_purchases::search_after(
-            &self.session.store,
-            &mut answers,
-        ))
-        .await;
-        for (before, answer) in records.into_iter().zip(answers) {
-            let id = &before.detail.record.id;
+            };
             results.push((id.clone(), answer.clone()));
             let payment = self.session.unnamed_payment(&before);
             let proposal = match answer {
                 Ok((record, evidence)) => {
                     if evidence.is_unanswered() {
-                        self.note_unanswered(id, &evidence.provider);
+                        self.note_unanswered(&id, &evidence.provider);
                     }
                     self.propose(record, evidence)
                 }

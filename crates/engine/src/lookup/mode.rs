@@ -17,6 +17,11 @@ pub enum LookupPurpose {
     Ordinary,
     /// A large plan, or its run. A paid charge may come from a list or a search that the payments share.
     LargePlan,
+    /// Many stored lookups that a run will repeat before it writes: an approver's, or those of a plan with `--act`. They
+    /// are fresh, but a search is enough.
+    BeforeRun,
+    /// An incident report. A search is enough for a charge that has had no refund or dispute since the index may lag.
+    Report,
     /// Payments that the service finished, perhaps weeks ago. Once a paid charge is found, the weeks since are not
     /// listed, which a resume at the time would not have had to do either.
     Rehearsal,
@@ -59,6 +64,9 @@ impl LookupMode<'_> {
     }
 
     pub(crate) fn is_for_large_plan(self) -> bool {
-        self.purpose == LookupPurpose::LargePlan
+        matches!(
+            self.purpose,
+            LookupPurpose::LargePlan | LookupPurpose::BeforeRun
+        )
     }
 }

@@ -15,14 +15,15 @@ pub struct BulkTaskProgress {
     pub all: usize,
     /// The estimated time that the remaining payments will take. It is known only after a batch has been timed.
     pub left: Option<Seconds>,
+    /// The requests to providers since the work began. They show progress within a batch, which can take minutes.
+    pub requests: u64,
 }
 
 impl BulkTaskProgress {
     pub fn with_total(all: usize) -> Self {
         Self {
-            done: 0,
             all,
-            left: None,
+            ..Self::default()
         }
     }
 
@@ -52,9 +53,11 @@ impl fmt::Display for BulkTaskProgress {
             self.all
         )?;
         match self.left {
-            Some(left) => write!(f, ", about {} left", time::format_duration(left)),
-            None => Ok(()),
+            Some(left) => write!(f, ", about {} left", time::format_duration(left))?,
+            None if self.requests > 1 => write!(f, ", after {} requests", self.requests)?,
+            None => {}
         }
+        Ok(())
     }
 }
 

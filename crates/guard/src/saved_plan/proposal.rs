@@ -97,6 +97,7 @@ impl ProposedRecoveryStep {
         } else {
             LookupDepth::Usual
         };
+        let kept = lookup.kept_for_request();
         record.add_unstored_lookup(lookup);
         let is_open = record.detail.record.status != RecordStatus::Done;
         let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
@@ -128,6 +129,13 @@ impl ProposedRecoveryStep {
                 .unwrap_or_default(),
             ..Self::from_record_with_history(record, named, context, now)
         };
+        if let Some(step) = &mut proposal.planned
+            && matches!(proposal.progress, ApprovalProgress::ToAsk { .. })
+            && step.step.records_a_charge()
+            && step.statement().is_none()
+        {
+            step.lookup = Some(Box::new(kept));
+        }
         if depth == LookupDepth::SearchIndex && proposal.planned.is_some() {
             proposal.why = format!("{} {LEFT_TO_RUN}", proposal.why);
         }
@@ -280,6 +288,7 @@ impl ProposedRecoveryStep {
                 promises: plan.planned_effects().to_vec(),
                 planned_at,
                 mapping: plan.installed_functions_hash().map(str::to_owned),
+                lookup: None,
             }),
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
             ..Self::unplanned(record.clone(), step, format!("{}.", promises.join("; ")))

@@ -235,7 +235,7 @@ fn when(report: &IncidentReport) -> String {
     let mut sentences = vec![if from == to {
         format!("At {from}.")
     } else {
-        format!("For {length}, from {from} (first affected payment) to {to} (last).")
+        format!("The payments began within {length}, from {from} (first) to {to} (last).")
     }];
     let mut strays = needing_attention(report);
     strays.retain(|purchase| {
@@ -561,7 +561,10 @@ mod tests {
             "3 purchases needed attention: 2 charged but not recorded; 1 charged twice."
         );
         assert!(
-            summary.when.starts_with("For 20 min, from ") && summary.when.ends_with("(last)."),
+            summary
+                .when
+                .starts_with("The payments began within 20 min, from ")
+                && summary.when.ends_with("(last)."),
             "{summary:?}"
         );
         assert_eq!(

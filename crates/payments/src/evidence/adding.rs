@@ -107,6 +107,28 @@ impl Evidence {
         });
     }
 
+    /// Returns this lookup as a plan keeps it for its request for approval. It counts as saved evidence, and has neither
+    /// the payer's address nor the card's digits.
+    #[must_use]
+    pub fn kept_for_request(&self) -> Self {
+        let mut kept = Self {
+            id: None,
+            ..self.clone()
+        };
+        if let LookupOutcome::Found { observed, .. } = &mut kept.outcome {
+            for charge in observed {
+                charge.details.email = None;
+                charge.details.extras = super::ChargeExtras::default();
+            }
+        }
+        kept.steps.push(LookupTraceEntry {
+            asked: LookupSubject::SavedEvidence,
+            answered: "this is the plan's lookup, which the approver and the run repeat".to_owned(),
+            ..LookupTraceEntry::default()
+        });
+        kept
+    }
+
     /// Returns true if the provider lookup relies on saved evidence. Such a lookup can support a request for
     /// approval, but never a write.
     pub fn is_from_saved_evidence(&self) -> bool {

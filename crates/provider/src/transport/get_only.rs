@@ -8,6 +8,7 @@ mod paced;
 mod status;
 
 use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
@@ -117,6 +118,7 @@ pub struct ReadOnlyHttpClient {
     breaker: CircuitBreaker,
     /// A search index can be down by itself, and most lookups can do without it.
     search_breaker: CircuitBreaker,
+    sent: AtomicU64,
 }
 
 impl fmt::Debug for ReadOnlyHttpClient {
@@ -166,7 +168,12 @@ impl ReadOnlyHttpClient {
             pace,
             breaker: CircuitBreaker::default(),
             search_breaker: CircuitBreaker::default(),
+            sent: AtomicU64::new(0),
         })
+    }
+
+    pub fn requests_sent(&self) -> u64 {
+        self.sent.load(Ordering::Relaxed)
     }
 
     /// Sends a GET request for `target`, which is a path and query string relative to the base URL. `account` is the
@@ -211,6 +218,7 @@ impl ReadOnlyHttpClient {
         method: &'static str,
         request: RequestBuilder,
     ) -> Result<ProviderHttpResponse, ProviderRequestError> {
+        self.sent.fetch_add(1, Ordering::Relaxed);
         let request = request.header(ACCEPT, HeaderValue::from_static("application/json"));
         let mut response = step(method, "head", request.send())
             .await

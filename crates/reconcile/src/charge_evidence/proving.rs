@@ -15,7 +15,7 @@ use payments::time::{Instant, Seconds};
 const CALIBRATION_RESULT_TTL: Seconds = Seconds(86_400);
 
 /// How far a search index can fall behind its usual lag. Stripe names an hour for an outage.
-const SEARCH_INDEX_BACKLOG: Seconds = Seconds(3_600);
+pub const SEARCH_INDEX_BACKLOG: Seconds = Seconds(3_600);
 
 /// A way to ask the provider for charges whose ids our database does not store: a search or a list. Each is tested
 /// separately against known paid payments (calibration).

@@ -30,6 +30,12 @@ const WATCH_CLIENT_SQL: &str = "SELECT pg_catalog.set_config('client_connection_
 /// A batch of calls may take this many times as long as one call.
 const BATCH_TIMEOUT_FACTOR: u32 = 4;
 
+/// The functions that only append to schema `unstuck`, and lock none of the service's rows.
+const APPENDING_FUNCTIONS: [&str; 2] = ["do_intent", "do_evidence"];
+
+/// So many of their calls share a transaction. Each is a subtransaction, and PostgreSQL caches 64 for a session.
+const APPENDS_PER_TRANSACTION: usize = 25;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum GuardedCallOutcome {
@@ -142,8 +148,8 @@ fn parse_call_response(
     parse_response_row(function, row).map_err(|why| GuardedCallError::Lost(format!("{why}.")))
 }
 
-/// Makes several guarded calls in one round trip, each in its own transaction, and returns their responses in the same
-/// order. A failed call does not affect the others, unless the connection was lost.
+/// Makes several guarded calls in one round trip, and returns their responses in the same order. Each change has its own
+/// transaction. A failed call does not affect the others, unless the connection was lost.
 pub(crate) async fn call_guarded_functions(
     store: &PgStore,
     line: &mut DatabaseSession,
@@ -162,9 +168,19 @@ pub(crate) async fn call_guarded_functions(
             }
         }
     } else {
+        if (calls.iter()).all(|(function, _)| APPENDING_FUNCTIONS.contains(&function.as_str())) {
+            answers = send_call_batch(store, line, &calls, APPENDS_PER_TRANSACTION).await;
+            // An error has undone its whole transaction, whose calls are now sent apart.
+            answers.pop_if(|last| {
+                matches!(
+                    last,
+                    Err(GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_))
+                )
+            });
+        }
         // The server stops at the first error of a message, so the calls after it are sent again.
         while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
-            let some = send_call_batch(store, line, rest).await;
+            let some = send_call_batch(store, line, rest, 1).await;
             let goes_on = matches!(
                 some.last(),
                 Some(Err(
@@ -190,6 +206,7 @@ pub(super) async fn send_call_batch(
     store: &PgStore,
     line: &mut DatabaseSession,
     calls: &[(String, Value)],
+    per_transaction: usize,
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
     let for_all = |failed: &GuardedCallError| {
         calls
@@ -198,18 +215,17 @@ pub(super) async fn send_call_batch(
             .collect::<Vec<_>>()
     };
     let mut batch = StatementBatch::default();
-    for (function, arguments) in calls {
-        let checked = match guarded_call_statement(store, function).await {
-            Ok(checked) => checked,
-            Err(failed) => return for_all(&failed),
-        };
+    for together in calls.chunks(per_transaction) {
         batch.push(BEGIN_READ_WRITE_SQL);
         batch.push(WATCH_CLIENT_SQL);
-        batch.push(
-            &checked
-                .sql()
-                .replace("$1", &sql_text_literal(&arguments.to_string())),
-        );
+        for (function, arguments) in together {
+            let checked = match guarded_call_statement(store, function).await {
+                Ok(checked) => checked,
+                Err(failed) => return for_all(&failed),
+            };
+            let literal = sql_text_literal(&arguments.to_string());
+            batch.push(&checked.sql().replace("$1", &literal));
+        }
         batch.push("COMMIT");
     }
     let about = calls.first().map_or("", |(function, _)| function);
@@ -220,12 +236,17 @@ pub(super) async fn send_call_batch(
         return for_all(&call_timeout_error(about));
     };
     // A call counts only if its COMMIT was confirmed.
-    let (committed, _) = results.as_chunks::<4>();
-    let mut answers: Vec<_> = calls
-        .iter()
-        .zip(committed)
-        .map(|((function, _), [_, _, rows, _])| parse_call_response(function, rows))
-        .collect();
+    let mut answers = Vec::with_capacity(calls.len());
+    let transactions = results.chunks(per_transaction + 3);
+    for (together, results) in calls.chunks(per_transaction).zip(transactions) {
+        if let [_begin, _watch, responses @ .., _commit] = results
+            && responses.len() == together.len()
+        {
+            let responses = together.iter().zip(responses);
+            answers
+                .extend(responses.map(|((function, _), rows)| parse_call_response(function, rows)));
+        }
+    }
     match error.map(|error| classify_call_error(&error, about)) {
         None => {}
         // The server may have gone on with any number of the calls.

@@ -8,7 +8,7 @@ use guard::log::Outcome;
 use guard::plan::{Armed, GuardedCallArguments};
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
-use payments::ids::LogId;
+use payments::ids::{EvidenceId, LogId};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -63,11 +63,11 @@ impl PgStore {
             .await
     }
 
-    /// Stores the results of provider lookups. Returns for each whether it was stored, or why not.
+    /// Stores the results of provider lookups. Returns for each its id, or why it was not stored.
     pub async fn store_lookup_results(
         &self,
         all: Vec<(Armed, &Evidence)>,
-    ) -> Result<Vec<Result<(), String>>, StoreError> {
+    ) -> Result<Vec<Result<EvidenceId, String>>, StoreError> {
         let mut line = open_write_session(self).await?;
         let calls = all.iter().map(|(armed, evidence)| {
             let look_up = LookupResultToStore {
@@ -85,8 +85,12 @@ impl PgStore {
         let result = |answer| match answer {
             Ok(GuardedCallResponse {
                 word: GuardedCallOutcome::Done,
+                read_back,
                 ..
-            }) => Ok(()),
+            }) => read_back
+                .and_then(|stored| stored.get("evidence_id")?.as_i64())
+                .map(EvidenceId)
+                .ok_or_else(|| "The database did not name the stored lookup.".to_owned()),
             Ok(GuardedCallResponse { why, .. }) => Err(refusal_reason_or_default(why)),
             Err(
                 GuardedCallError::Nothing(why)

@@ -110,7 +110,7 @@ async fn send_shared(
 
 /// Sends one call as a batch, which has time for a scan and ends when the client is gone.
 async fn send(store: &PgStore, line: &mut DatabaseSession, call: &Call) -> Answer {
-    let mut answers = send_call_batch(store, line, std::slice::from_ref(call)).await;
+    let mut answers = send_call_batch(store, line, std::slice::from_ref(call), 1).await;
     answers.pop().unwrap_or_else(|| {
         Err(GuardedCallError::Lost(
             "The database sent no response.".to_owned(),

@@ -69,8 +69,8 @@ impl PgStore {
         Ok(intents.into_iter().map(|intent| intent.plan_hash).collect())
     }
 
-    /// Returns the audit log outcomes of operators' actions in a time range, oldest first, optionally only those of one
-    /// ticket.
+    /// Returns the audit log outcomes of operators' actions in a time range, and the intents that have none, oldest first,
+    /// optionally only those of one ticket.
     pub async fn logged_actions_in_range(
         &self,
         range: TimeWindow,
@@ -82,17 +82,19 @@ impl PgStore {
         ensure_all_actions_read(actions)
     }
 
-    /// Reads the same as [`Self::logged_actions_in_range`] for a screen that does not wait for it, without opening a
+    /// Reads the outcomes of [`Self::logged_actions_in_range`] for a screen that does not wait for it, without opening a
     /// connection for that.
     pub async fn logged_actions_in_background(
         &self,
         range: TimeWindow,
     ) -> Result<Vec<LogEntry>, StoreError> {
         let given = action_parameters(range, None);
-        ensure_all_actions_read(
-            self.run_background_query(NamedQuery::Actions, &given)
-                .await?,
-        )
+        let entries = self
+            .run_background_query(NamedQuery::Actions, &given)
+            .await?;
+        let mut outcomes = ensure_all_actions_read(entries)?;
+        outcomes.retain(|entry| entry.result.is_some());
+        Ok(outcomes)
     }
 
     /// Returns the entries of the audit log with these ids, newest first.

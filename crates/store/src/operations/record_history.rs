@@ -303,6 +303,33 @@ impl PgStore {
         Ok(records)
     }
 
+    /// Reads only the requests for approval of these records, in their order.
+    pub async fn approvals_of_records(
+        &self,
+        ids: &[RecordId],
+    ) -> Result<Vec<Vec<ApprovalRequest>>, StoreError> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let bound = &*self.get_or_inspect_database().await?;
+        let query = NamedQuery::RecordApprovals;
+        let requests = (ids.iter())
+            .filter_map(|id| bound.named_query_request(query, &approval_parameters(id)));
+        let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
+        let work = async |reading: &mut ReadOnlyConnection| {
+            let asking = &mut QueryTransaction { bound, reading };
+            let mut all = Vec::with_capacity(ids.len());
+            for id in ids {
+                let read = asking.run_query(query, &approval_parameters(id)).await;
+                all.push(empty_list_if_rows_undecodable(read)?);
+            }
+            Ok(all)
+        };
+        let time = self.options.audit_within;
+        self.read_interactive_with_prefetch(time, "reading the requests", ahead, work)
+            .await
+    }
+
     /// Left to itself, the server plans a statement for each of its first five records, and then compares those plans with
     /// a general one. Large tables need that comparison. On tiny ones it is most of what a command costs the server.
     ///
@@ -321,13 +348,13 @@ struct IdempotencyRecordQuery<'i> {
     known: KnownIds,
 }
 
-impl IdempotencyRecordQuery<'_> {
-    fn approval_query_parameters(&self) -> [SqlParameter; 3] {
-        let [scope, key, most] =
-            SqlParameter::for_record_id_and_row_limit(self.id, MAX_APPROVALS_PER_RECORD);
-        [most, scope, key]
-    }
+fn approval_parameters(id: &RecordId) -> [SqlParameter; 3] {
+    let [scope, key, most] =
+        SqlParameter::for_record_id_and_row_limit(id, MAX_APPROVALS_PER_RECORD);
+    [most, scope, key]
+}
 
+impl IdempotencyRecordQuery<'_> {
     fn statement_requests(
         &self,
         bound: &DatabaseInspection,
@@ -341,11 +368,8 @@ impl IdempotencyRecordQuery<'_> {
                 NamedQuery::Evidence,
                 &SqlParameter::for_record_id_and_row_limit(self.id, MAX_LOOKUPS_PER_RECORD),
             ),
-            bound.named_query_request(
-                NamedQuery::RecordApprovals,
-                &self.approval_query_parameters(),
-            ),
-            bound.named_query_request(NamedQuery::Requests, &self.approval_query_parameters()),
+            bound.named_query_request(NamedQuery::RecordApprovals, &approval_parameters(self.id)),
+            bound.named_query_request(NamedQuery::Requests, &approval_parameters(self.id)),
             bound.named_query_request(
                 NamedQuery::Timeline,
                 &self
@@ -374,15 +398,12 @@ impl IdempotencyRecordQuery<'_> {
             .await?;
         let approvals: Vec<ApprovalRequest> = empty_list_if_rows_undecodable(
             asking
-                .run_optional_query(
-                    NamedQuery::RecordApprovals,
-                    &self.approval_query_parameters(),
-                )
+                .run_optional_query(NamedQuery::RecordApprovals, &approval_parameters(self.id))
                 .await,
         )?;
         let resumes: Vec<ResumeRequest> = empty_list_if_rows_undecodable(
             asking
-                .run_optional_query(NamedQuery::Requests, &self.approval_query_parameters())
+                .run_optional_query(NamedQuery::Requests, &approval_parameters(self.id))
                 .await,
         )?;
         // The command may have charged without leaving a trace in the service's rows.

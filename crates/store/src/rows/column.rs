@@ -11,9 +11,9 @@ use guard::approval::{ApprovalState, ResumeRequestState, StoredPlan};
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::ids::{
-    ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
-    ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Tenant,
-    Version,
+    ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, MAX_ID_CHARS, Operator, OrderId,
+    PaymentId, PlanHash, ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId,
+    ResumeId, Scope, Tenant, Version,
 };
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
@@ -96,7 +96,12 @@ columns!("text": String;
 );
 
 macro_rules! ids {
-    ($($id:ident),*) => { columns!("text": ; $($id = |text: String| Self::new(text)),*); };
+    ($($id:ident),*) => { columns!("text": ; $($id = |text: &str| Self::new(cut_id(text))),*); };
+}
+
+fn cut_id(text: &str) -> &str {
+    let end = text.char_indices().nth(MAX_ID_CHARS);
+    end.and_then(|(end, _)| text.get(..end)).unwrap_or(text)
 }
 
 ids!(

@@ -9,7 +9,12 @@ use crate::requests::UiRequests;
 use guard::action::RequestedAction;
 use guard::plan::{OperatorInput, StepRefusal};
 use guard::saved_plan::{ApprovalVerdict, ConfirmedPlan};
-use payments::time::Now;
+use payments::time::{Now, Seconds, age};
+
+/// More requests than this are not read again at every poll, but only once their approver has paused.
+const MAX_REQUESTS_FOLLOWED: usize = 500;
+
+const PAUSE_OF_APPROVER: Seconds = Seconds(3);
 
 impl ResumeDialog {
     /// Whether the plan may start by itself when it is approved. A step that rests on finding no charge may not.
@@ -151,8 +156,18 @@ impl ResumeDialog {
         if let Some(subject) = subject {
             awaiting.subject = subject;
         }
-        let newest = snapshot.log.value().and_then(|log| Some(log.first()?.id));
-        let seen = (newest, listed.filter_map(|one| one.decided_at).max());
+        let newest = snapshot.log.value().and_then(|log| log.first());
+        let is_being_approved = newest.is_some_and(|entry| {
+            matches!(entry.action.as_str(), "approve" | "lookup")
+                && age(entry.at, snapshot.db_now) < PAUSE_OF_APPROVER
+        });
+        if is_being_approved && awaiting.approval_requests().count() > MAX_REQUESTS_FOLLOWED {
+            return UiRequests::none();
+        }
+        let seen = (
+            newest.map(|entry| entry.id),
+            listed.filter_map(|one| one.decided_at).max(),
+        );
         if awaiting.read_at.replace(seen) == Some(seen) && awaiting.review.is_some() {
             return UiRequests::none();
         }

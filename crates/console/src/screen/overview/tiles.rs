@@ -154,7 +154,17 @@ impl Tiles<'_> {
             ),
             _ => Line::plain(money_that_fits(&counted.money, width)),
         };
-        let mut lines = vec![self.state(level, counted.label()), detail];
+        let mut state = self.state(level, counted.label());
+        // The tab lists the pending payments too, so its rows would otherwise outnumber the tile.
+        if let Some(pending) = self.pending_count(which)
+            && counted.count.lower_bound() > 0
+        {
+            let more = format!(" +{pending} pending");
+            if state.width(self.data.setup.look.charset()) + more.len() <= width {
+                state.push(StyleRole::Dim, more);
+            }
+        }
+        let mut lines = vec![state, detail];
         let records = self.data.counted_records(which);
         if u64::try_from(records.len()).is_ok_and(|listed| listed >= counted.count.lower_bound()) {
             lines.push(self.trend(
@@ -166,17 +176,16 @@ impl Tiles<'_> {
         lines
     }
 
+    fn pending_count(&self, which: RecordListKind) -> Option<String> {
+        let pending = self.data.snapshot()?.signal_count(Signal::Pending)?.count;
+        let is_listed = pending.lower_bound() > 0 && self.data.lists_pending(which);
+        is_listed.then(|| pending.format_compact())
+    }
+
     fn pending_line(&self, which: RecordListKind) -> Line {
-        match self
-            .data
-            .snapshot()
-            .and_then(|snapshot| snapshot.signal_count(Signal::Pending))
-        {
-            Some(pending) if pending.count.lower_bound() > 0 && self.data.lists_pending(which) => {
-                Line::plain(pending.count.format_compact())
-                    .append_styled(StyleRole::Dim, " pending")
-            }
-            Some(_) | None => Line::empty(),
+        match self.pending_count(which) {
+            Some(count) => Line::plain(count).append_styled(StyleRole::Dim, " pending"),
+            None => Line::empty(),
         }
     }
 

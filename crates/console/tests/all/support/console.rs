@@ -392,6 +392,7 @@ impl Console {
                     | Effect::Panel(_)
                     | Effect::Group(..)
                     | Effect::Report(..)
+                    | Effect::StopReport
                     | Effect::WriteReport(_) => {}
                     Effect::Quit
                     | Effect::Redraw
@@ -509,6 +510,7 @@ impl Console {
             | Effect::PollNow
             | Effect::ScanNow
             | Effect::Refused(_)
+            | Effect::StopReport
             | Effect::WriteReport(_)
             | Effect::Simulate(_)
             | Effect::Panel(_)
@@ -554,6 +556,7 @@ impl Console {
 
     fn look_up_group(&mut self, run: DialogRunNumber, ids: Vec<RecordId>) {
         let progress = BulkTaskProgress {
+            requests: 0,
             done: ids.len(),
             ..BulkTaskProgress::with_total(ids.len())
         };
@@ -733,6 +736,7 @@ fn name(effect: &Effect) -> String {
         Effect::Group(run, BulkPaymentTask::Decide(_)) => format!("Decide({})", run.0),
         Effect::Group(run, task) => format!("Group({}, {task:?})", run.0),
         Effect::Report(..) => "Report".to_owned(),
+        Effect::StopReport => "StopReport".to_owned(),
         Effect::WriteReport(_) => "WriteReport".to_owned(),
         Effect::Export(files) => format!("Export({})", files.len()),
         Effect::Quit

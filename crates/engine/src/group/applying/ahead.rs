@@ -50,7 +50,7 @@ impl<'a> BatchesAhead<'a> {
             self.0.clear();
             return None;
         }
-        Some((next.rows, next.reading.await))
+        Some((next.rows, self.during(next.reading).await))
     }
 
     /// Reads the rows of these batches, and queues the reading of their charges.
@@ -62,10 +62,9 @@ impl<'a> BatchesAhead<'a> {
             let wanted = self.during(choosing).await;
             let earlier = self.last_reading();
             let reading = async move {
-                // The batches share the provider's rate limit, and the earlier one is needed first.
-                earlier.await;
                 let accounts = session.providers.iter().zip(wanted);
-                join_all(accounts.map(|(account, wanted)| wanted.read(account))).await
+                join_all(accounts.map(|(account, wanted)| wanted.read(account, earlier.clone())))
+                    .await
             };
             self.0.push_back(BatchAhead {
                 steps: batch.steps,

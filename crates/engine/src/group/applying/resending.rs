@@ -67,7 +67,7 @@ impl<'a> ApplyPlanJob<'a> {
                 self.count_resend(status);
             }
             sent.append(&mut slots);
-            self.watcher.report_sent_count(sent.len());
+            (self.on_sent)(sent.len());
             self.is_postponed = lookup_age() > MAX_PLAN_AGE;
         }
         if self.halted.is_none() {

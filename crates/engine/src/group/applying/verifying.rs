@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use guard::approval::{ApprovalAction, ApprovalRequest};
 use guard::log::Outcome;
 use guard::plan::Armed;
 use guard::plan_line::PlanLine;
@@ -99,19 +100,41 @@ impl<'a> ApplyPlanJob<'a> {
     ) {
         let results = self.session.execute_validated_changes(changes, check).await;
         let outcomes = results.into_iter().map(|result| result.outcome).collect();
-        Box::pin(self.verify_outcomes(slots, outcomes, verified_step_result)).await;
+        let done = Box::pin(self.keep_done(slots, outcomes)).await;
+        let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
+        let read = Box::pin(self.session.read_back(&ids, RecordUse::OwnRows)).await;
+        for (slot, after) in done.into_iter().zip(read) {
+            let result = slot.result.insert(verified_step_result(slot.step, after));
+            self.log_unexpected_step_result(slot.step, result, None)
+                .await;
+        }
     }
 
-    /// Reads back the payments whose change the database reported as done, and verifies each against its resume step.
-    pub(super) async fn verify_outcomes(
+    /// Stores requests for approval, and reads them back.
+    pub(super) async fn send_requests(
         &self,
         slots: Vec<&mut PlanStepWithResult<'a>>,
-        outcomes: Vec<Outcome>,
-        judge: fn(
-            &SavedPlanStep,
-            Result<RecordWithHistory, RecordProcessingError>,
-        ) -> PlanStepResult,
+        requests: Vec<ApprovalAction>,
     ) {
+        let store = &self.session.store;
+        let outcomes = store.submit_approval_actions(requests).await;
+        let done = Box::pin(self.keep_done(slots, outcomes)).await;
+        let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
+        let read = store.approvals_of_records(&ids).await;
+        for (nth, slot) in done.into_iter().enumerate() {
+            slot.result = Some(match &read {
+                Ok(all) => approval_request_result(slot.step, all.get(nth).into_iter().flatten()),
+                Err(why) => RecordProcessingError::from(why.clone()).into(),
+            });
+        }
+    }
+
+    /// Returns the steps whose call the database reported as done. The others get their result.
+    async fn keep_done<'s>(
+        &self,
+        slots: Vec<&'s mut PlanStepWithResult<'a>>,
+        outcomes: Vec<Outcome>,
+    ) -> Vec<&'s mut PlanStepWithResult<'a>> {
         let mut done = Vec::new();
         let mut is_reachable = true;
         for (slot, mut outcome) in slots.into_iter().zip(outcomes) {
@@ -124,15 +147,7 @@ impl<'a> ApplyPlanJob<'a> {
                 done.push(slot);
             }
         }
-        let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
-        for (slot, after) in done
-            .into_iter()
-            .zip(self.session.read_back(&ids, RecordUse::OwnRows).await)
-        {
-            let result = slot.result.insert(judge(slot.step, after));
-            self.log_unexpected_step_result(slot.step, result, None)
-                .await;
-        }
+        done
     }
 
     /// Finds out from the audit log what became of a database call whose response was lost. The call is never repeated.
@@ -194,18 +209,11 @@ fn verify_effects_of_resume_step(
     }
 }
 
-pub(super) fn approval_request_result(
+fn approval_request_result<'r>(
     step: &SavedPlanStep,
-    after: Result<RecordWithHistory, RecordProcessingError>,
+    requests: impl Iterator<Item = &'r ApprovalRequest>,
 ) -> PlanStepResult {
-    let after = match after {
-        Ok(after) => after,
-        Err(why) => return why.into(),
-    };
-    let own = after
-        .approvals
-        .iter()
-        .filter(|request| request.plan_hash == step.hash);
+    let own = requests.filter(|request| request.plan_hash == step.hash);
     match own.max_by_key(|request| request.number) {
         Some(request) => PlanStepResult::for_pending_approval(request),
         None => PlanStepResult::new(

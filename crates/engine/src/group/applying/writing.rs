@@ -1,13 +1,10 @@
 //! Sends the changes of a batch. The first of each kind goes alone, and is checked before the others follow.
 
 use guard::plan::{Armed, planned_external_command};
-use guard::saved_plan::{PlanStepResult, PlanStepStatus};
+use guard::saved_plan::{PlanStepResult, PlanStepStatus, SMALL_PLAN_MAX_STEPS};
 use store::MAX_SHARED_RESUMES;
 
-use super::{
-    ApplyPlanJob, PlanStepWithResult, SMALL_PLAN_MAX_STEPS, UNEXPECTED_RESULT_STOP_MESSAGE,
-    WAIT_AFTER_COMMAND,
-};
+use super::{ApplyPlanJob, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND};
 use crate::act::executor::FinalProviderCheck;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
 use crate::lookup::mode::LookupMode;
@@ -53,7 +50,7 @@ impl<'a> ApplyPlanJob<'a> {
         let check = self.final_check_in_batch();
         let mut changed = 0;
         while !slots.is_empty() {
-            let mut count = self.watcher.next_chunk_size(slots.len());
+            let mut count = slots.len();
             if self.session.store.scans_for_charges() {
                 count = slots.len().min(MAX_SHARED_RESUMES);
             }
@@ -61,7 +58,7 @@ impl<'a> ApplyPlanJob<'a> {
             self.execute_and_verify(some, together.drain(..count).collect(), check)
                 .await;
             changed += count;
-            self.watcher.report_sent_count(changed);
+            (self.on_sent)(changed);
         }
     }
 

@@ -168,6 +168,14 @@ impl BatchLookup<'_> {
             to: period.from + length * (nth + 1),
         };
         let parts: Vec<TimeWindow> = (0..BACKLOG_PARTS).map(part).collect();
+        // In a shop that is known to be busy, the newest part usually decides, and the others need no counting.
+        if !self.account.searched_periods().is_empty() {
+            let newest = part(BACKLOG_PARTS - 1);
+            let count = self.store.count_paid_payments(&[newest]).await;
+            if count.unwrap_or_default().iter().sum::<u64>() > MAX_SALES_BEHIND_SEARCH {
+                return newest.to;
+            }
+        }
         let counts = self.store.count_paid_payments(&parts).await;
         let mut sales = 0;
         for (part, count) in parts.iter().zip(counts.unwrap_or_default()).rev() {

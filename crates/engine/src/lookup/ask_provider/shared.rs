@@ -11,6 +11,7 @@ use payments::evidence::{ChargeStatusClass, LookUpCalibrationResult, ObservedCha
 use payments::query::ProviderLookUpQuery;
 
 use super::{BatchLookup, OwnCharges, Subject};
+use crate::lookup::mode::LookupPurpose;
 use lists::Listing;
 
 pub(crate) use ahead::{PlannedCharge, ReadAhead, ReadAheadRequest};
@@ -52,12 +53,24 @@ async fn read_in_cheapest_way<'q>(
     if subjects.len() < MIN_PAYMENTS_TO_SHARE {
         return None;
     }
-    let listing = Box::pin(lookup.weigh_listing(subjects)).await;
+    // Saved evidence can make a list short. But it spares an approver nothing, and it lacks the charges that paid rows
+    // record, which are most of a report.
+    let mut listing = None;
+    let prefers_search = matches!(
+        lookup.mode.purpose,
+        LookupPurpose::BeforeRun | LookupPurpose::Report
+    );
+    if !prefers_search {
+        listing = Box::pin(lookup.weigh_listing(subjects)).await;
+    }
     if lookup.may_share_searches() && !listing.as_ref().is_some_and(Listing::is_short) {
         let busy = lookup.busy_periods(subjects).await;
         if let Some(settled) = Box::pin(lookup.settle_by_searches(subjects, busy)).await {
             return Some(settled);
         }
+    }
+    if prefers_search {
+        listing = Box::pin(lookup.weigh_listing(subjects)).await;
     }
     Some(Box::pin(lookup.settle_by_lists(subjects, listing?)).await)
 }

@@ -27,30 +27,53 @@ const CHARGES_PER_PREFETCH_GROUP: usize = 12;
 /// The length of the period that is listed to prefetch a known charge. The period ends at the time of that charge.
 const PREFETCH_PERIOD_BEFORE_CHARGE: Seconds = Seconds(30 * 86_400);
 
-impl LookupRunner<'_> {
-    /// Reads the pages of the provider's charge list that contain the charges to be looked up, so that these need no
-    /// request by id. Each query must have the id and time of its charge.
-    pub async fn prefetch_known_charges(&mut self) {
+impl<'a> LookupRunner<'a> {
+    /// Returns the list by time and the lookup by id, if a page of the one can stand in for requests of the other. It
+    /// must then show whole charges as they are now, in one request.
+    fn list_in_place_of_ids(&self) -> Option<(&'a LookupDefinition, &'a LookupDefinition)> {
         let adapter = self.adapter;
-        if self.queries.len() < MIN_CHARGES_TO_PREFETCH {
-            return;
-        }
         let by_id = adapter.look_ups.iter().find(|lookup| {
             lookup.is_by_provider_id()
                 && lookup.object.is_empty()
                 && lookup.shape == LookupResponseShape::One
-        });
-        let (Some(list), Some(by_id)) = (adapter.list_by_time(&adapter.main), by_id) else {
-            return;
-        };
-        // A page stands in for requests by id, so it must show whole charges as they are now, in one request.
-        let can_stand_in = list.consistency == LookupConsistency::Strong
+        })?;
+        let list = adapter.list_by_time(&adapter.main)?;
+        let can_stand_in = self.queries.len() >= MIN_CHARGES_TO_PREFETCH
+            && list.consistency == LookupConsistency::Strong
             && list.detail == ListedChargeDetail::Whole
             && list.sorting == ChargeListTimeFilter::Filtered
             && list.longest_period.is_none();
-        if !can_stand_in {
+        can_stand_in.then_some((list, by_id))
+    }
+
+    /// Spares a payment the request for its stored id, if the shared list of the time of its attempts has that charge.
+    pub fn take_known_charges_from_lists(&mut self) {
+        let Some((list, by_id)) = self.list_in_place_of_ids() else {
             return;
-        }
+        };
+        let listed = |query: &ProviderLookUpQuery| {
+            let id = query.provider_ref.as_ref()?;
+            let path = self.request_path(list, query, self.periods.covering(query));
+            let pages = self.cached_list(&(query.account.clone(), path.ok()?))?;
+            let mut charges = pages.charges.iter();
+            let own = ChargeList {
+                charges: vec![charges.find(|one| one.own_id.as_ref() == Some(id))?.clone()],
+                started_at: pages.started_at,
+                ..ChargeList::new()
+            };
+            let path = self.request_path(by_id, query, None).ok()?;
+            Some(((query.account.clone(), path), own))
+        };
+        let found: ChargeListCache = self.queries.iter().filter_map(listed).collect();
+        Arc::make_mut(&mut self.shared).extend(found);
+    }
+
+    /// Reads the pages of the provider's charge list that contain the charges to be looked up, so that these need no
+    /// request by id. Each query must have the id and time of its charge.
+    pub async fn prefetch_known_charges(&mut self) {
+        let Some((list, by_id)) = self.list_in_place_of_ids() else {
+            return;
+        };
         let mut wanted: Vec<&ProviderLookUpQuery> = self.queries.iter().collect();
         wanted.sort_by_key(|query| (&query.account, Reverse(query.window.map(|at| at.to))));
         let mut reads = Vec::new();

@@ -231,6 +231,7 @@ fn report(
 
 fn batch(reports: Vec<PlanStepReport>) -> Vec<BulkTaskResponse> {
     let progress = BulkTaskProgress {
+        requests: 0,
         done: reports.len(),
         ..BulkTaskProgress::with_total(reports.len())
     };

@@ -9,7 +9,7 @@ use payments::query::ProviderLookUpQuery;
 
 use super::BatchLookup;
 use super::fresh_list::{ChargeReadings, read_from_list};
-use super::searches::{PaymentSearches, is_searchable, search_and_read};
+use super::searches::{PaymentSearches, is_searchable, read_paid_charges, search};
 use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 
@@ -66,11 +66,15 @@ impl ReadAheadRequest {
     }
 
     /// This does not use the database, so it may be left unfinished for a while without holding a connection.
-    pub async fn read(self, account: &ProviderAccountContext) -> ReadAhead {
+    ///
+    /// The batches share the provider's rate limits, and the `earlier` one is needed first. Searches have a limit of their
+    /// own, so only the charges wait for it.
+    pub async fn read(self, account: &ProviderAccountContext, earlier: impl Future) -> ReadAhead {
         let provider = account.provider();
+        let (_, searches) = join(earlier, Box::pin(search(provider, self.searches))).await;
         let (listed, searched) = join(
             Box::pin(read_from_list(provider, self.saved)),
-            Box::pin(search_and_read(provider, self.searches)),
+            Box::pin(read_paid_charges(provider, searches)),
         )
         .await;
         ReadAhead {

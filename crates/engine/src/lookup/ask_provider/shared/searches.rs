@@ -14,12 +14,15 @@ use payments::ids::RecordId;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::{Instant, age, format_timestamp};
 use provider::{HttpProvider, LookUpReply};
-use reconcile::{ChargeListingOrigin, OrderSearchResult, merge_touching_windows};
+use reconcile::{
+    ChargeListingOrigin, OrderSearchResult, SEARCH_INDEX_BACKLOG, merge_touching_windows,
+};
 
 use super::changes::{Changes, MAX_READING_AGE};
 use super::{BatchLookup, MIN_PAYMENTS_TO_SHARE, OwnCharges, Settled, Subject, holds_price};
 use crate::clock;
 use crate::lookup::ask_provider::own_charges::NewestCharges;
+use crate::lookup::mode::LookupPurpose;
 
 /// What a shared search has found for one payment.
 #[derive(Debug, Clone)]
@@ -33,7 +36,8 @@ pub(super) type PaymentSearches = BTreeMap<RecordId, PaymentSearch>;
 
 impl BatchLookup<'_> {
     pub(super) fn may_share_searches(&self) -> bool {
-        self.mode.is_for_large_plan() && self.account.provider().can_share_searches()
+        (self.mode.is_for_large_plan() || self.mode.purpose == LookupPurpose::Report)
+            && self.account.provider().can_share_searches()
     }
 
     /// Returns the periods for which earlier batches have chosen searches, if all these payments are in them. A run's final
@@ -70,14 +74,17 @@ impl BatchLookup<'_> {
         subjects: &[Subject<'q>],
         periods: Vec<TimeWindow>,
     ) -> Option<Settled<'q>> {
-        let (settled, least) = if self.mode.is_fresh() {
-            (self.search_for_run(subjects, &periods).await, 1)
-        } else {
+        let (settled, least) = match self.mode.purpose {
+            LookupPurpose::LargePlan if self.mode.is_fresh() => {
+                (self.search_for_run(subjects, &periods).await, 1)
+            }
+            LookupPurpose::Report => (self.search_for_report(subjects, &periods).await, 1),
+            LookupPurpose::BeforeRun => (self.search_for_plan(subjects, &periods).await, 1),
             // A small plan keeps the whole proof, which costs little for so few payments.
-            (
+            LookupPurpose::LargePlan | LookupPurpose::Ordinary | LookupPurpose::Rehearsal => (
                 self.search_for_plan(subjects, &periods).await,
                 MIN_PAYMENTS_TO_SHARE,
-            )
+            ),
         };
         if settled.iter().flatten().count() < least {
             return None;
@@ -86,17 +93,42 @@ impl BatchLookup<'_> {
         Some(settled)
     }
 
+    async fn search_within(
+        &self,
+        subjects: &[Subject<'_>],
+        periods: &[TimeWindow],
+    ) -> PaymentSearches {
+        let sent = subjects.iter().map(|subject| &subject.sent);
+        let queries = sent.filter(|sent| is_searchable(periods, sent));
+        search(self.account.provider(), queries.cloned().collect()).await
+    }
+
+    async fn search_for_report<'q>(
+        &self,
+        subjects: &[Subject<'q>],
+        periods: &[TimeWindow],
+    ) -> Settled<'q> {
+        let mut searches = self.search_within(subjects, periods).await;
+        let lag_start = (!searches.is_empty()).then(|| SEARCH_INDEX_BACKLOG.before(self.asked_at));
+        let changes = Box::pin(Changes::since(self.account, lag_start, self.asked_at)).await;
+        let settle = |subject: &Subject<'q>| {
+            let mut found = take_search(&mut searches, subject)?;
+            if sole_paid_charge(&found.evidence, &subject.sent)
+                .is_some_and(|charge| !changes.may_include(charge))
+            {
+                found.unconfirmed.clear();
+            }
+            Some(found)
+        };
+        subjects.iter().map(settle).collect()
+    }
+
     async fn search_for_plan<'q>(
         &self,
         subjects: &[Subject<'q>],
         periods: &[TimeWindow],
     ) -> Settled<'q> {
-        let mut queries: Vec<_> = subjects
-            .iter()
-            .map(|subject| subject.sent.clone())
-            .collect();
-        queries.retain(|sent| is_searchable(periods, sent));
-        let mut searches = search(self.account.provider(), queries).await;
+        let mut searches = self.search_within(subjects, periods).await;
         let settle = |subject: &Subject<'q>| {
             let mut found = take_search(&mut searches, subject)?;
             // Anything but one paid charge may leave the payment out of the plan, and then no run would read it again.
@@ -145,7 +177,7 @@ impl BatchLookup<'_> {
             unindexed.extend(self.known.periods_to_list(&request));
         }
         let (mut searches, changes, ()) = join3(
-            Box::pin(search_and_read(provider, queries)),
+            Box::pin(async { read_paid_charges(provider, search(provider, queries).await).await }),
             Box::pin(Changes::since(account, oldest, self.asked_at)),
             self.list_charges_within(self.listing_time_limit(), None, unindexed, &charges),
         )
@@ -192,7 +224,10 @@ fn take_search<'q>(
     (search.sent == subject.sent).then(|| OwnCharges::new(subject.clone(), search.reply))
 }
 
-async fn search(provider: &HttpProvider, queries: Vec<ProviderLookUpQuery>) -> PaymentSearches {
+pub(super) async fn search(
+    provider: &HttpProvider,
+    queries: Vec<ProviderLookUpQuery>,
+) -> PaymentSearches {
     let at = clock::now().0;
     let replies = Box::pin(provider.search_together(&queries)).await;
     let mut searches = PaymentSearches::new();
@@ -204,12 +239,11 @@ async fn search(provider: &HttpProvider, queries: Vec<ProviderLookUpQuery>) -> P
     searches
 }
 
-/// Searches for these payments, and reads the paid charge of each whose order has no other.
-pub(super) async fn search_and_read(
+/// Reads the paid charge of each searched payment whose order has no other.
+pub(super) async fn read_paid_charges(
     provider: &HttpProvider,
-    queries: Vec<ProviderLookUpQuery>,
+    mut searches: PaymentSearches,
 ) -> PaymentSearches {
-    let mut searches = search(provider, queries).await;
     // An unpaid attempt can be paid without a refund or a dispute to show that, so it is read as late as possible.
     let (mut paid, mut by_id) = (Vec::new(), Vec::new());
     for search in searches.values_mut() {
