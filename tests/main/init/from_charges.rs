@@ -88,12 +88,12 @@ async fn an_incident_that_has_most_of_the_charges_does_not_change_what_paid_is()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_status_whose_payments_of_one_day_were_all_charged_is_an_incident() {
+async fn an_open_status_whose_payments_of_one_day_were_all_charged_stays_open() {
     let pending = "UPDATE payments SET status = 'pending' WHERE id > 2";
     let shop = plain_shop(&format!("{PAYMENTS}; {pending}")).await;
     assert_shows(
         &shop.place.run(&["init", "--yes"]),
-        "pending 10 open 10 paid\n10 charges would raise an alarm",
+        "pending 10 open ? 10 paid\n1 with the status pending: 3",
     );
     assert_has_lines(&configuration(&shop.place), "open = [\"pending\"]");
 }

@@ -183,7 +183,8 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
         lease = "90s"
         provider_key = { template = "top:{key}" }"#,
     );
-    for absent in ["# lease", "# provider_key", "unknown =", "not_confirmed"] {
+    assert_has_lines(&text, "not_confirmed = [\"payments.order_id\"]");
+    for absent in ["# lease", "# provider_key", "unknown ="] {
         assert!(!text.contains(absent), "{absent} in {text}");
     }
 }
@@ -219,7 +220,7 @@ async fn a_key_without_its_scope_is_no_link() {
           created_at timestamptz)";
     finds(
         tables,
-        "keys.from = public.idempotency_keys\npayments.record = none",
+        "keys.from = public.idempotency_keys?\npayments.record = none",
     )
     .await;
 }
@@ -231,11 +232,7 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
         CREATE TABLE payments (id bigserial PRIMARY KEY, amount_cents int, currency text, status text, created_at timestamptz);
         INSERT INTO payments SELECT g, 100, 'EUR', 'paid', now() FROM generate_series(1, 9) g;
         INSERT INTO idempotency_keys SELECT 'k' || g, 201, jsonb_build_object('shipment_id', g), now() FROM generate_series(1, 9) g";
-    finds(
-        tables,
-        "keys.from = public.idempotency_keys\npayments.record = none",
-    )
-    .await;
+    finds(tables, "keys.from = none\npayments.record = none").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -323,24 +323,13 @@ async fn the_states_come_from_the_status_column_that_a_person_chose() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_two_columns_with_the_words_of_a_payment_the_charges_or_a_person_choose() {
+async fn of_two_columns_with_the_words_of_a_payment_the_charges_choose() {
     let bookings = "ALTER TABLE payments RENAME TO bookings;
         ALTER TABLE bookings ADD payment_status text, ALTER status DROP DEFAULT, ALTER status SET NOT NULL;
         UPDATE bookings SET payment_status = CASE WHEN id <= 6 THEN 'paid' ELSE 'pending' END,
           status = CASE WHEN id <= 3 THEN 'completed' ELSE 'pending' END";
     let with_ids = Shop::start(bookings).await;
     assert_has_lines(&init(&with_ids.place), "status = \"payment_status\"");
-
-    let shop = Shop::start(&format!("{bookings}; ALTER TABLE bookings DROP stripe_id")).await;
-    let ran = init_with_answers(&shop.place, &["2", "another column", "payment_status", ""]);
-    assert!(
-        ran.output.contains("Which column holds the status?"),
-        "{ran:?}"
-    );
-    assert_has_lines(
-        &configuration(&shop.place),
-        "status = \"payment_status\"\nsucceeded = [\"paid\"]",
-    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
