@@ -68,9 +68,9 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the watched read, whose queries are steps",
     ),
     (
-        "crates/engine/src/act/statement.rs",
-        "read",
-        "reads the comparison's state and the open rows, which changes nothing",
+        "crates/engine/src/group/planning.rs",
+        "statement_table",
+        "reads the pool and the open rows, which changes nothing",
     ),
     (
         "crates/engine/src/lookup/repeats.rs",

@@ -192,6 +192,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "left",
     "length",
     "limit",
+    "octet_length",
     "offset",
     "log",
     "lower",

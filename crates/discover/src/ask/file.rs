@@ -120,10 +120,6 @@ impl Answers {
             let Some(source) = section.column_role_source(role) else {
                 continue;
             };
-            // The only provider is filled in when a file is read, and need not be one of its lines.
-            if role == "provider" && matches!(source, ColumnRoleSource::Value(_)) {
-                continue;
-            }
             // An id that is joined with its tenant is put together only when the mapping is written.
             if role == "order_id"
                 && matches!(source, ColumnRoleSource::Sql(_))
