@@ -342,7 +342,8 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
         assert!(!shop.config().contains("From the preset"));
     }
     let shop = Shop::open(&pretix(), "").await;
-    assert!(!shop.init(&["--no-preset"]).contains("preset"));
+    let ran = shop.place.run(&["init", "--yes", "--no-preset"]);
+    assert!(ran.complained.contains("name the table"), "{ran:?}");
     assert!(!shop.config().contains("From the preset"));
 }
 

@@ -114,7 +114,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_outcome",
             "get_applied",
             "get_statements",
-            "get_stated_charges",
+            "get_pool",
             "get_contradictions",
             "get_actions",
             "get_environment",

@@ -81,7 +81,8 @@ async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
         &text,
         r#"provider_ref = { sql = "coalesce(nullif(transaction_id::text, ''), nullif(razorpay_order_id::text, ''))" }"#,
     );
-    assert_eq!(triage(&place, "1004")["verdict"], "charged_once");
+    let paid = triage(&place, "1004");
+    assert_eq!(paid["verdict"], "charged_once", "{paid}\n{text}");
     let stuck = triage(&place, "1007");
     assert_eq!(stuck["verdict"], "paid_not_recorded", "{stuck}");
     assert_eq!(stuck["orders"][0]["taken"], json!({"INR": 100_700}));

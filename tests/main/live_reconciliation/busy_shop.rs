@@ -335,8 +335,8 @@ async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_
     let id = planned["plan"].as_str().unwrap();
     let approved = run(&approver, &["resume", "--approve", id, "--act"], 0).output;
     assert!(approved.contains("41  approved"), "{approved}");
-    let requests = shop.stripe.take_requests();
-    assert!((5..30).contains(&requests), "{requests} requests");
+    let searches = shop.stripe.take_requests_to("/v1/payment_intents/search");
+    assert!((5..20).contains(&searches), "{searches} searches");
 
     shop.pay("again_116", Some(116), 1);
     run(&place, &apply_words(&planned), 1);

@@ -134,7 +134,7 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
         ),
         (
             "links = { order = '/metadata/a' }",
-            "such as \"metadata.order_id\"",
+            "written like \"metadata.order_id\"",
         ),
         (
             "links = { order = 'metadata.a', order_code = 'metadata.b' }",

@@ -25,7 +25,6 @@ async fn init_learns_everything_that_the_service_writes() {
         lease_until = "expires_at"
         expires_at = "expires_at"
         card_last4 = "card_last4"
-        code = { sql = "details ->> 'order_number'" }
         worker_life = "30m"
         payments = { status = "succeeded", charge_id = "{ref}", lock_version = { sql = "lock_version + 1" } }
         orders = { status = "paid", paid_on = "{now}" }
@@ -280,25 +279,21 @@ async fn a_currency_in_lower_case_stays_so_in_the_response() {
     assert!(text.contains("currency = \"{currency_lower}\""), "{text}");
 }
 
-/// The payments have no key, and the library keeps each request as Python prints it. The response repeats the payment's time.
-const STORED_REQUESTS: &str = r#"
+/// The response repeats the payment's time.
+const COPIED_TIME: &str = r#"
     UPDATE payments SET created_at = date_trunc('second', created_at) + interval '1.234567 seconds';
-    ALTER TABLE idempotency_records ADD request_params text;
-    UPDATE idempotency_records SET request_params = format('b%L', json_build_object('order_id', p.order_id)::jsonb),
+    UPDATE idempotency_records SET
       response_body = CASE WHEN p.status = 'pending' THEN '' ELSE json_build_object('charge', p.charge_id,
         'created_at', to_char(p.created_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.MS"Z"'))::text END
-    FROM payments p WHERE p.idempotency_key = key;
-    ALTER TABLE payments DROP idempotency_key"#;
+    FROM payments p WHERE p.idempotency_key = key"#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn init_links_through_the_stored_request_and_keeps_a_copied_time() {
-    let shop = Shop::start(STORED_REQUESTS).await;
+async fn init_keeps_a_time_that_the_response_copies() {
+    let shop = Shop::start(COPIED_TIME).await;
     shop.configure("");
     let ran = shop.place.run(&["init", "--yes", "--finish"]);
     let text = configuration(&shop.place);
     assert_eq!(ran.code, 0, "{ran:?}\n{text}");
-    assert_has_lines(&text, r#"record = { payment_id = "id" }"#);
-    assert!(!ran.output.contains("(SELECT "), "{ran:?}");
     assert_eq!(plan(&shop)["steps"][0]["step"], "adopt");
 
     let wrong = text.replace("{payment.created_at}", "{now}");

@@ -41,6 +41,7 @@ pub(super) enum LookupDepth {
 
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ProposedRecoveryStep {
     pub record: Record,
     /// The order code that customers quote.

@@ -14,6 +14,7 @@ mod policy;
 #[cfg(test)]
 mod pool;
 
+#[cfg(test)]
 mod recovery;
 #[cfg(test)]
 mod recovery_balance;

@@ -73,7 +73,8 @@ fn compared(sample: &JudgedSample) -> MappingComparison {
 
 fn in_history(sample: &JudgedSample) -> String {
     let groups = compared(sample).disagreements.into_iter();
-    Vec::from_iter(groups.flat_map(|group| group.in_history)).join(" ")
+    let payments: Vec<_> = groups.flat_map(|group| group.in_history).collect();
+    payments.join(" ")
 }
 
 #[test]

@@ -53,6 +53,13 @@ impl ProposedDatabaseMapping {
             relation.remove_field_mapping("provider_key");
         }
         let is_separate = self.idempotency_table_if_separate().is_some();
+        // A key on the payment's row is written only once more than its name speaks for it, as a charge now does.
+        if let Some(records) = &mut self.records
+            && !is_separate
+            && (template.contains("{key}") || template.contains("{scope}"))
+        {
+            records.basis = records.basis.max(basis);
+        }
         let relation = if is_separate {
             &mut self.records
         } else {
