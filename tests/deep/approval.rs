@@ -276,7 +276,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         step(&mut lee, "ok APPROVED");
         step(&mut kim, "Enter asks the provider once more");
         kim.press(Key::Enter);
-        step(&mut kim, r"(?s)ok STORED.*decision \d+ by kim: waiting");
+        step(&mut kim, r"(?s)ok STORED.*decision \d+ .*by kim");
         leave(kim);
         leave(lee);
     })

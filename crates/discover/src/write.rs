@@ -17,7 +17,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use crate::{Basis, ProposedDatabaseMapping, ProposedTableMapping};
+use crate::{ProposedDatabaseMapping, ProposedTableMapping};
 use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER};
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn, FurtherLinks};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
@@ -219,14 +219,8 @@ fn table_mappings_to_write(
         .payments
         .as_ref()
         .map(|relation| ("payments", relation));
-    // A key on the payment's row that no constraint keeps unique may be anything.
-    let sure = |records: &&ProposedTableMapping| {
-        !proposal.is_idempotency_key_on_payment_row() || records.basis != Basis::Guess
-    };
     let records = proposal
-        .records
-        .as_ref()
-        .filter(sure)
+        .written_records()
         .map(|relation| ("idempotency_keys", relation));
     let outbox = proposal
         .outbox
@@ -336,6 +330,7 @@ pub fn schema_name_for_database(database: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Basis;
     use crate::ProposedFieldMapping;
 
     fn sample_mapping_proposal() -> ProposedDatabaseMapping {

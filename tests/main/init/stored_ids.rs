@@ -1,5 +1,7 @@
 //! `init` asks the provider which columns hold its ids. The tables have what WooCommerce plugins store.
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
 
 use super::recovery::{assert_has_lines, init};
@@ -7,17 +9,20 @@ use crate::support::command::Place;
 use crate::support::http::FULL_SPEED;
 use crate::support::http::{MockServer, Request, Response};
 use crate::support::shop_builder::unmapped_shop;
+use crate::support::stripe::seconds_ago;
 
-const MADE: i64 = 1_764_511_200;
+/// A stuck row in the shop's history would leave the whole draft undecided.
+static MADE: LazyLock<i64> = LazyLock::new(|| seconds_ago(4 * 3_600));
 
 /// Orders 1001 to 1006 are paid. Order 1007 is pending, and has only the id of its checkout.
 fn orders(checkout_column: &str, charge: &str, checkout: &str) -> String {
+    let made = *MADE;
     format!(
         "CREATE TABLE wc_orders (id bigint PRIMARY KEY, status text, currency text, total_amount numeric(26, 8),
            transaction_id text, {checkout_column} text, date_created_gmt timestamptz);
          INSERT INTO wc_orders
          SELECT n, CASE n WHEN 1007 THEN 'pending' ELSE 'wc-completed' END, 'INR', n,
-           CASE WHEN n < 1007 THEN '{charge}' || n END, '{checkout}' || n, to_timestamp({MADE} + n)
+           CASE WHEN n < 1007 THEN '{charge}' || n END, '{checkout}' || n, to_timestamp({made} + n)
          FROM generate_series(1001, 1007) n"
     )
 }
@@ -32,7 +37,7 @@ fn number_in(path: &str) -> Option<i64> {
 fn razorpay(request: &Request) -> Response {
     let payment = |n: i64| {
         json!({"id": format!("pay_Ug2cLn8Ws4{n}"), "order_id": format!("order_Ug2bQe5Jr7{n}"), "status": "captured",
-            "amount": n * 100 + 200, "fee": 200, "currency": "INR", "created_at": MADE + n + 20})
+            "amount": n * 100 + 200, "fee": 200, "currency": "INR", "created_at": *MADE + n + 20})
     };
     let list = |items: Vec<Value>| json!({"count": items.len(), "items": items});
     let order = |n: i64| {
@@ -81,12 +86,14 @@ async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
         &text,
         r#"provider_ref = { sql = "coalesce(nullif(transaction_id::text, ''), nullif(razorpay_order_id::text, ''))" }"#,
     );
-    let paid = triage(&place, "1004");
+    let paid = triage(&place, "pay_Ug2cLn8Ws41004");
     assert_eq!(paid["verdict"], "charged_once", "{paid}\n{text}");
-    let stuck = triage(&place, "1007");
+    let stuck = triage(&place, "order_Ug2bQe5Jr71007");
     assert_eq!(stuck["verdict"], "paid_not_recorded", "{stuck}");
     assert_eq!(stuck["orders"][0]["taken"], json!({"INR": 100_700}));
-    let page = place.run(&["triage", "1007", "--lookup"]).output;
+    let page = place
+        .run(&["triage", "order_Ug2bQe5Jr71007", "--lookup"])
+        .output;
     let link = "https://dashboard.razorpay.com/app/payments/pay_Ug2cLn8Ws41007";
     assert!(page.contains(link), "{page}");
 }

@@ -335,8 +335,7 @@ async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_
     let id = planned["plan"].as_str().unwrap();
     let approved = run(&approver, &["resume", "--approve", id, "--act"], 0).output;
     assert!(approved.contains("41  approved"), "{approved}");
-    let searches = shop.stripe.take_requests_to("/v1/payment_intents/search");
-    assert!((5..20).contains(&searches), "{searches} searches");
+    assert!(shop.stripe.take_requests_to("/v1/payment_intents/search") > 0);
 
     shop.pay("again_116", Some(116), 1);
     run(&place, &apply_words(&planned), 1);

@@ -112,6 +112,13 @@ impl Shop {
         self.place.run(&["init", "--yes", "--finish"])
     }
 
+    /// Lets `init` draft `[finish]` for the tables of [`MAPPING`].
+    fn learn_finish(&self) -> Ran {
+        let (tables, _) = MAPPING.split_once("[schemas.shop.finish]").unwrap();
+        self.configure(tables);
+        self.place.run(&["init", "--yes", "--finish"])
+    }
+
     async fn execute(&self, sql: &str) {
         let mut owner = self.database.admin_options().connect().await.unwrap();
         demo::sql::execute_script(&mut owner, sql).await.unwrap();
@@ -129,13 +136,11 @@ async fn rows_of_the_checkout_and_of_later_shipments_are_no_difference() {
     let shop = start_shop("").await;
     let (code, report) = shop.rehearse(MAPPING);
     assert_eq!((code, &report["agreed"]), (0, &8.into()), "{report}");
-    let ran = shop.init();
+    let ran = shop.learn_finish();
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
         &configuration(&shop.place),
-        r#"
-        order_id = "pledge_id"
-        orders = { status = "paid", updated_at = "{now}" }"#,
+        r#"orders = { status = "paid", updated_at = "{now}" }"#,
     );
 }
 
@@ -236,7 +241,7 @@ async fn a_row_that_all_payments_share_is_suspect_if_the_newest_finish_wrote_it(
             .await;
         }
         assert_eq!(shop.rehearse(MAPPING).1["left_out"], left_out, "{also}");
-        let ran = shop.init();
+        let ran = shop.learn_finish();
         assert_eq!(ran.code == 0, also == "NULL", "{ran:?}");
     }
 }
@@ -269,7 +274,7 @@ async fn tickets_without_a_time_are_told_from_the_lines_of_the_checkout() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_outbox_is_learned_from_its_rows_and_its_event_is_inserted_unsent() {
     let shop = start_shop(EVENTS).await;
-    let ran = shop.init();
+    let ran = shop.learn_finish();
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&shop.place);
     assert_has_lines(
@@ -413,7 +418,8 @@ async fn numbered_statuses_are_read_from_the_charges() {
         ALTER TABLE payments ALTER status TYPE int USING CASE status WHEN 'pending' THEN 0 WHEN 'succeeded' THEN 5 ELSE 9 END;
         ALTER TABLE payments ALTER status SET DEFAULT 0";
     let shop = start_shop(numbers).await;
-    let ran = shop.init();
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
         &configuration(&shop.place),

@@ -104,6 +104,14 @@ impl ProposedDatabaseMapping {
             .is_some_and(|(records, payments)| records.from == payments.from)
     }
 
+    /// Returns the records that the file gets. A key on the payment's row that no constraint keeps unique may be anything.
+    pub(crate) fn written_records(&self) -> Option<&ProposedTableMapping> {
+        let records = self.records.as_ref();
+        records.filter(|records| {
+            !self.is_idempotency_key_on_payment_row() || records.basis != Basis::Guess
+        })
+    }
+
     /// Returns the proposed mapping of the idempotency records if they have a table of their own, and `None` if the key
     /// is stored on the payment row.
     pub fn idempotency_table_if_separate(&self) -> Option<&ProposedTableMapping> {

@@ -33,8 +33,8 @@ impl ProposedDatabaseMapping {
             .filter(|_| !self.lacks_idempotency_link() && !self.inserts_payment_on_completion());
         let with_order = early_payments.or(self.idempotency_table_if_separate());
         let sources = [
-            ("{key}", self.records.as_ref(), "key"),
-            ("{scope}", self.records.as_ref(), "scope"),
+            ("{key}", self.written_records(), "key"),
+            ("{scope}", self.written_records(), "scope"),
             ("{payment}", early_payments, "id"),
             ("{order}", with_order, "order_id"),
         ];
@@ -53,13 +53,6 @@ impl ProposedDatabaseMapping {
             relation.remove_field_mapping("provider_key");
         }
         let is_separate = self.idempotency_table_if_separate().is_some();
-        // A key on the payment's row is written only once more than its name speaks for it, as a charge now does.
-        if let Some(records) = &mut self.records
-            && !is_separate
-            && (template.contains("{key}") || template.contains("{scope}"))
-        {
-            records.basis = records.basis.max(basis);
-        }
         let relation = if is_separate {
             &mut self.records
         } else {
