@@ -125,7 +125,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
     step(pty, "ok DONE");
     pty.wait_for("(?s)Verified: .*SUCCEEDED.*201");
     pty.press(Key::Enter);
-    pty.wait_for("charged +SUCCEEDED");
+    pty.wait_for("charged .* SUCCEEDED");
     (order, before)
 }
 

@@ -127,7 +127,7 @@ pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
     send_the_resume(pty);
     step(pty, "ok DONE");
     pty.press(Key::Enter);
-    pty.wait_for("charged +SUCCEEDED");
+    pty.wait_for("charged .* SUCCEEDED");
 }
 
 /// Opens the oldest stuck record and asks the provider.

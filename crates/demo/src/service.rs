@@ -165,6 +165,14 @@ impl DemoPaymentService {
         }
     }
 
+    /// Gives one pod after the other a release that has no flaws.
+    pub(crate) async fn roll_back(&mut self) -> Result<(), LabError> {
+        for pod in &mut self.pods {
+            pod.restart_without_flaws().await?;
+        }
+        Ok(())
+    }
+
     /// Kills the recovery worker without a shutdown. Its leases stay in place until they expire.
     pub fn kill_recovery_worker(&mut self) {
         self.recovering.clear();

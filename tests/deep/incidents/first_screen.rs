@@ -60,7 +60,7 @@ const EXPECTATIONS: [Expectation; 15] = [
     Expectation { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: FINISH },
     Expectation { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: ANY_STEP },
     Expectation { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: REFUND },
-    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: &["Next Treat this as a data leak"] },
+    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: &["Next Escalate this data leak"] },
     Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: REFUND },
     Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: &["Next The order is paid"] },
     Expectation { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },

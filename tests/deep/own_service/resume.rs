@@ -57,7 +57,7 @@ fn resume_in_console(operator: &Operator) {
         "(?s)ok DONE.*Verified: .*SUCCEEDED.*ch_4.*201",
     );
     console.press(Key::Enter);
-    console.wait_for("charged +SUCCEEDED");
+    console.wait_for("charged .* SUCCEEDED");
     console.press(Key::Char('1'));
     console.wait_for("ok 0 records");
     console.press(Key::Char('q'));

@@ -36,7 +36,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_changing_request_fingerprint(stage).boxed(),
-    fix: None,
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 /// The number of attempts that a client makes before it generates a new idempotency key.
@@ -78,4 +78,11 @@ async fn simulate_changing_request_fingerprint(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    stage.service.lock().await.roll_back().await?;
+    stage
+        .log_service_event("deploy", "payments 2.17.0 is rolled back", "deploy-bot")
+        .await
 }

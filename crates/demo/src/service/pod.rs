@@ -1,6 +1,7 @@
 //! A pod with its own runtime, listener, connections and name, so that it can be killed separately.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use sqlx::postgres::PgPoolOptions;
@@ -8,6 +9,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 
 use super::api;
+use super::flaw::ServiceFlawSet;
 use super::options::ServiceWorkerConfig;
 use crate::LabError;
 
@@ -43,6 +45,12 @@ impl Pod {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
+    }
+
+    /// Restarts the pod with a release that has no flaws.
+    pub(super) async fn restart_without_flaws(&mut self) -> Result<(), LabError> {
+        Arc::make_mut(&mut self.setup.options).conduct = ServiceFlawSet::CORRECT;
+        self.start_or_restart().await
     }
 
     /// Starts the pod. A restarted pod keeps its address.

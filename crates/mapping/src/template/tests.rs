@@ -9,7 +9,11 @@ use crate::built_in::reference_schema;
 const README: &str = include_str!("../../../../queries/README.md");
 
 /// These are parts of the install script, and not templates of queries.
-const SCRIPTS: [&str; 2] = ["install/service/granted.sql", "install/service/revoke.sql"];
+const SCRIPTS: [&str; 3] = [
+    "install/service/accepted.sql",
+    "install/service/granted.sql",
+    "install/service/revoke.sql",
+];
 
 fn is_role(name: &str) -> bool {
     let Some((relation, role)) = name.split_once('.') else {
