@@ -24,6 +24,9 @@ async fn open_shop(test: &str) -> (TenantShop, WatchedDatabase) {
     let mut shop = TenantShop::open(owner, &database.login_options(&operator.unwrap())).await;
     shop.charge(STUCK, 7_200).await;
     shop.set_up().await;
+    // An event that has waited for hours would keep the report open.
+    shop.run_sql("UPDATE outbox SET published_at = created_at")
+        .await;
     (shop, database)
 }
 
@@ -38,7 +41,8 @@ fn run_script(shop: &TenantShop, script: &str) {
         .place
         .command_of(Path::new("/bin/bash"), &["-e", "-c", script]);
     let ran = tokio::task::block_in_place(|| bash.env("PATH", path).output().unwrap());
-    assert!(ran.status.success(), "{script}\n{ran:?}");
+    let report = std::fs::read_to_string(shop.place.path().join("incident.md"));
+    assert!(ran.status.success(), "{script}\n{ran:?}\n{report:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

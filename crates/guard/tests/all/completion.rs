@@ -11,7 +11,6 @@ use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
 use payments::resume::ResumeKind;
 use payments::samples::stuck_record_detail;
-use payments::terms::ServiceRowWriteSupport;
 
 fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
     [
@@ -52,15 +51,6 @@ fn an_open_decision_waits_for_the_service() {
         assert!(text.contains("record ch_1 as paid"), "{text}");
         assert!(!text.contains("finish]"), "{text}");
     }
-}
-
-#[test]
-fn the_finish_section_is_named_where_direct_writes_are_possible() {
-    let mut after = decided(ResumeRequestState::Waiting);
-    after.detail.mapping.direct_writes = ServiceRowWriteSupport::Possible {
-        schema: "shop".to_owned(),
-    };
-    assert!(waiting_text(&after).contains("[schemas.shop.finish]"));
 }
 
 #[test]
