@@ -123,6 +123,8 @@ pub struct ConsoleData {
     pub proof: Option<proof::ProofCountdown>,
     /// The payments of the refund sheets that this console has written.
     pub on_sheets: BTreeSet<RecordId>,
+    /// The double charges for which this console has written a sheet, whether or not they are on it.
+    pub weighed_for_sheets: BTreeSet<RecordId>,
     /// What this console's last incident report said, and the database's time when it was written.
     pub report: Option<(ReportStatus, Instant)>,
     /// The causes of the payments that this console has seen stuck, for its report.
@@ -153,6 +155,7 @@ impl ConsoleData {
             look_up: None,
             proof: None,
             on_sheets: BTreeSet::new(),
+            weighed_for_sheets: BTreeSet::new(),
             report: None,
             seen_causes: SeenCauses::default(),
             traffic: Traffic::default(),

@@ -228,6 +228,10 @@ fn on_refund_list(
     let mut out = UiRequests::none();
     if purpose == RefundPurpose::WriteSheet {
         model.files_in_progress = model.files_in_progress.saturating_sub(1);
+        if list.is_ok() {
+            let doubles = model.data.checklist().to_refund();
+            model.data.weighed_for_sheets.extend(doubles);
+        }
         let rows = list.iter().flat_map(|list| list.sheet.rows());
         (model.data.on_sheets).extend(rows.filter_map(|row| row.record.clone()));
         let text = list.as_ref().map_or_else(

@@ -39,7 +39,7 @@ pub struct Shop {
     configuration: String,
     /// The ending of the installed roles' names, which they have in a second database of a server.
     role_suffix: String,
-    _logs: TempDir,
+    logs: TempDir,
 }
 
 impl Shop {
@@ -90,7 +90,7 @@ impl Shop {
             database,
             configuration,
             role_suffix,
-            _logs: logs,
+            logs,
         }
     }
 
@@ -151,6 +151,10 @@ impl Shop {
         ))
         .await;
         self.provider.backdate(minutes);
+    }
+
+    pub fn rotate_access_log(&self) {
+        std::fs::write(self.logs.path().join("access.log"), "").unwrap();
     }
 
     /// Starts to apply a plan, and returns when the provider holds back its response to the last look. Everything that

@@ -34,7 +34,7 @@ impl NextSteps for ConsoleData {
             Some(step) if known.is_some_and(|known| known.in_group.is_some()) => step,
             None | Some(NextStep::LookUp) if self.can_only_be_stated(record) => NextStep::State,
             None => NextStep::LookUp,
-            Some(NextStep::Refund) => NextStep::Refund,
+            Some(NextStep::Refund) => self.step_of_double_charge(&record.id),
             // Only the finding is known so far, and the lookup that names the step is on its way.
             Some(NextStep::LookUp) if subject == Subject::Payment(PaymentState::Refunded) => {
                 NextStep::LookUp
@@ -65,7 +65,9 @@ impl NextSteps for ConsoleData {
             .and_then(|snapshot| snapshot.survey.as_ref()?.newest_result(id));
         // A lookup from before the refund is being repeated.
         let step = match known.filter(|known| known.state != PaymentState::ChargedTwice) {
-            _ if first.kind == FindingKind::ChargedTwice => NextStep::Refund,
+            _ if first.kind == FindingKind::ChargedTwice => {
+                self.step_of_double_charge(&first.operation())
+            }
             _ if self.is_left_to_service(id) => NextStep::Wait,
             Some(known)
                 if matches!(known.next, NextStep::Resume(_))
@@ -90,6 +92,17 @@ impl NextSteps for ConsoleData {
 }
 
 impl ConsoleData {
+    /// A double charge that a sheet has left out needs a person, because the next sheet would leave it out too.
+    fn step_of_double_charge(&self, id: &RecordId) -> NextStep {
+        let is_left_out = self.weighed_for_sheets.contains(id)
+            && !self.is_on_written_sheet(std::slice::from_ref(id));
+        if is_left_out {
+            NextStep::Escalate
+        } else {
+            NextStep::Refund
+        }
+    }
+
     pub fn checklist(&self) -> Incident {
         let shown = self.latest_poll.displayed_snapshot();
         shown.map_or_else(Incident::default, |shown| {
