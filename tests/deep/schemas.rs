@@ -5,15 +5,24 @@ use serde_json::{Value, json};
 use sqlx::{ConnectOptions as _, PgConnection};
 
 use crate::support::cluster::{WatchedDatabase, fresh_database};
-use crate::support::command::Place;
+use crate::support::command::{Place, Ran};
 
 /// What the files make their rows from: five that are open and late, two young ones, and many that are over.
 /// `state`: 1 open, 2 paid, 3 failed, 4 refunded.
 const MADE: &str = "CREATE TEMP VIEW made AS SELECT n, md5(n::text)::uuid AS uuid, CASE WHEN n <= {late} + 2 THEN 1 ELSE 2 + n % 3 END AS state, \
     now() - interval '1 hour' * greatest(n - 2, 0) AS at FROM generate_series(1, {rows}) n";
 
-/// Every file of `tests/fixtures/schemas`, by name.
+/// The end of the comment in a shape that needs a person's answers.
+const ASKS: &str = "so init asks.";
+
+/// The shapes that `init` drafts whole, by name.
 pub fn shapes() -> Vec<(String, String)> {
+    let mut shapes = all_shapes();
+    shapes.retain(|(_, shape)| !shape.contains(ASKS));
+    shapes
+}
+
+fn all_shapes() -> Vec<(String, String)> {
     let files = std::fs::read_dir(concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/fixtures/schemas"
@@ -39,6 +48,12 @@ pub struct Described {
 
 impl Described {
     pub async fn new(shape: &str, rows: u32, late: u32) -> Self {
+        let (described, ran) = Self::attempt(shape, rows, late).await;
+        assert_eq!(ran.code, 0, "{ran:?}: {shape}");
+        described
+    }
+
+    async fn attempt(shape: &str, rows: u32, late: u32) -> (Self, Ran) {
         let mut database = fresh_database("a shape").await;
         let login = database
             .create_login("reader", &["pg_read_all_data"])
@@ -54,14 +69,14 @@ impl Described {
         let url = database.login_options(&login).to_url_lossy().to_string();
         let place = Place::new().with("UNSTUCK_DATABASE_URL", &url);
         let ran = place.run(&["init", "--yes"]);
-        assert_eq!(ran.code, 0, "{ran:?}: {shape}");
-        Self {
+        let described = Self {
             admin,
             place,
-            output: ran.output,
+            output: ran.output.clone(),
             url,
             database,
-        }
+        };
+        (described, ran)
     }
 
     /// Adds the line of the payments that a shape gives as `-- answer:`, because no row proves it. Until then nothing is known.
@@ -103,7 +118,7 @@ fn short(alarm: &Value) -> String {
 
 #[tokio::test]
 async fn counts_and_money_are_right_and_a_good_day_is_good() {
-    assert!(shapes().len() >= 10);
+    assert!(shapes().len() >= 5);
     for (name, shape) in shapes() {
         let expected = shape
             .lines()
@@ -129,6 +144,22 @@ async fn counts_and_money_are_right_and_a_good_day_is_good() {
         good.add_answer(&shape);
         let good = good.check(&["--audit"]);
         assert_eq!(good["exit_code"], json!(0), "{name}: {good}");
+    }
+}
+
+#[tokio::test]
+async fn a_good_day_is_not_known_while_a_question_is_open() {
+    for (name, shape) in all_shapes() {
+        if !shape.contains(ASKS) {
+            continue;
+        }
+        let (shop, ran) = Described::attempt(&shape, 40, 0).await;
+        if ran.code != 0 {
+            assert!(ran.complained.contains("name the table"), "{name}: {ran:?}");
+            continue;
+        }
+        let checked = shop.check(&["--audit"]);
+        assert_eq!(checked["exit_code"], json!(3), "{name}: {checked}");
     }
 }
 
