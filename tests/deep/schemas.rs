@@ -172,14 +172,9 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     )
     .await;
     let guess =
-        "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.amount_unit";
-    assert!(
-        (shop.output.lines())
-            .any(|line| line.contains("Guess") && line.contains("payments.amount_unit")),
-        "{}",
-        shop.output
-    );
+        "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.from";
     for output in [
+        &shop.output,
         &shop.place.run(&["check"]).output,
         &shop.place.run(&["doctor", "--verbose"]).output,
     ] {

@@ -58,7 +58,7 @@ async fn incident_in(environment: &str, count: i64, policy: &str) -> Shop {
     }
     shop.pass_minutes(30).await;
     // The log's times have not moved, so its errors would still be an alarm.
-    shop.rotate_access_log();
+    shop.forget_failed_requests();
     shop
 }
 

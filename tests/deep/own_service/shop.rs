@@ -153,8 +153,12 @@ impl Shop {
         self.provider.backdate(minutes);
     }
 
-    pub fn rotate_access_log(&self) {
-        std::fs::write(self.logs.path().join("access.log"), "").unwrap();
+    pub fn forget_failed_requests(&self) {
+        let file = self.logs.path().join("access.log");
+        let log = std::fs::read_to_string(&file).unwrap();
+        let lines = log.split_inclusive('\n');
+        let kept: String = lines.filter(|line| !line.contains(":502}")).collect();
+        std::fs::write(file, kept).unwrap();
     }
 
     /// Starts to apply a plan, and returns when the provider holds back its response to the last look. Everything that

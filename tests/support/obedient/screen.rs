@@ -85,7 +85,14 @@ impl Page {
             return Self::Report(named_keys(next).first().copied());
         }
         if screen.contains("Overview >") {
-            return Self::Purchase(named_keys(next));
+            // A long step names its keys in its second line.
+            let lines = screen.lines().skip_while(|line| !NEXT.is_match(line));
+            let words = lines.take(2).flat_map(str::split_whitespace);
+            let words: Vec<&str> = words
+                .map(|word| word.trim_matches('│'))
+                .filter(|word| !word.is_empty())
+                .collect();
+            return Self::Purchase(named_keys(&words.join(" ")));
         }
         if !screen.contains("1 Overview") {
             return Self::Busy;
