@@ -1,6 +1,6 @@
-//! Follows a payment to a connected account, where no row names one and the key's own account has nothing.
+//! Follows a payment to a connected account, where no row names one and the key's own account has no money for it.
 //!
-//! A stored id is asked for on each account. For a payment without one, every account has to be listed for the life of its
+//! A stored id that is missing is asked for on each account. Otherwise every account has to be listed for the life of the
 //! order, up to the present. Where a change may rest on those lists, they have to be this process's own.
 
 use std::collections::BTreeSet;
@@ -10,24 +10,47 @@ use crate::clock;
 use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
 use crate::lookup::mode::EvidenceFreshness;
-use payments::ids::ProviderAccount;
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 use reconcile::{AccountTurn, CandidateMatchStrength, ChargeListingOrigin};
 
 impl OwnCharges<'_> {
-    /// A row without an account does not say where its charge is. Only a charge of the payment itself shows that.
+    /// A row without an account does not say where its money is. A decline does not show that either, because the
+    /// customer may then have paid on another account.
     fn may_be_on_other_account(&self) -> bool {
         let sent = &self.subject.sent;
         if sent.account.is_some() || !self.provider_responded() {
             return false;
         }
-        let mut charges = self.evidence.charges().iter();
-        if let Some(stored) = &sent.provider_ref {
-            return !charges.any(|charge| charge.is_known_by_id(stored));
+        if self.missing_id().is_some() {
+            return true;
         }
-        let is_paid_here = !sent.has_paid_sibling && self.evidence.has_charge_that_moved_money();
-        !is_paid_here && !charges.any(|charge| charge.has_any_id_from_query(sent))
+        let charges = self.evidence.charges();
+        let is_standing = charges.iter().any(is_standing);
+        if charges
+            .iter()
+            .any(|charge| charge.has_any_id_from_query(sent))
+        {
+            return !is_standing && !sent.has_paid_sibling;
+        }
+        let is_paid_here = is_standing && self.evidence.has_charge_that_moved_money();
+        !is_paid_here || sent.has_paid_sibling
     }
+
+    /// Returns the id that the row stores, if this account has no such charge.
+    fn missing_id(&self) -> Option<&ProviderRef> {
+        let stored = self.subject.sent.provider_ref.as_ref()?;
+        let mut charges = self.evidence.charges().iter();
+        (!charges.any(|charge| charge.is_known_by_id(stored))).then_some(stored)
+    }
+}
+
+/// Whether a charge by itself rules out the answer "not charged".
+fn is_standing(charge: &ObservedCharge) -> bool {
+    use ChargeStatusClass::{ChargedBack, Failed, Open, Reversed};
+    !matches!(charge.class, Failed | Open | Reversed | ChargedBack)
+        && !charge.is_matched_only_by_amount_and_time()
 }
 
 impl BatchLookup<'_> {
@@ -51,7 +74,7 @@ impl BatchLookup<'_> {
         let elapsed = clock::stopwatch();
         let (mut moved, mut subjects) = (Vec::new(), Vec::new());
         for found in &mut strays {
-            let account = if let Some(id) = &found.subject.sent.provider_ref {
+            let account = if let Some(id) = found.missing_id() {
                 // A console looks the same payments up again and again.
                 if !self.account.was_searched_for(id) {
                     let budget = ID_SEARCH_TIME_LIMIT.saturating_sub(elapsed());
@@ -96,10 +119,9 @@ impl BatchLookup<'_> {
     ) -> Option<String> {
         let mut turns = Vec::new();
         for account in &known.accounts {
-            let subjects = strays.iter().map(|found| &found.subject);
-            let first_gap = subjects
-                .filter(|subject| subject.sent.provider_ref.is_none())
-                .flat_map(|subject| self.unlisted_on(account, subject))
+            let first_gap = (strays.iter())
+                .filter(|found| found.missing_id().is_none())
+                .flat_map(|found| self.unlisted_on(account, &found.subject))
                 .map(|gap| gap.from)
                 .min();
             // The listing reaches up to now, so that it also serves the next ticket.
@@ -127,7 +149,7 @@ impl BatchLookup<'_> {
         listed.failure
     }
 
-    /// Returns the account to look a payment without a stored id up on, if all its likely charges are there.
+    /// Returns the account to look a payment up on again, if all its likely charges are there.
     fn account_with_candidates(&self, found: &mut OwnCharges<'_>) -> Option<ProviderAccount> {
         let query = self.candidate_query(&found.subject);
         let candidates = self.known.candidates_on_all_accounts(&query);
