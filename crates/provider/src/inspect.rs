@@ -99,7 +99,9 @@ impl HttpProvider {
                 | Completeness::TooLong(_)
                 | Completeness::FilterIgnored
                 | Completeness::NotAsked(_)
-                | Completeness::Unsupported(_, ListRefusal::NotOffered) => None,
+                | Completeness::Unsupported(_, ListRefusal::NotOffered | ListRefusal::Unfiltered) => {
+                    None
+                }
             };
             rights.push(KeyReadPermission {
                 list: lookup.name.clone(),

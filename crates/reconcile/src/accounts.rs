@@ -45,4 +45,6 @@ pub(super) struct ChangeListProgress {
     /// The period that is being listed, and the provider's cursor for its next page.
     pub unfinished: Option<(TimeWindow, String)>,
     pub refusal: Option<ListRefusal>,
+    /// Whether the provider has ever returned this list.
+    pub was_read: bool,
 }

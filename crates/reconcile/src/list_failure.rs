@@ -21,8 +21,10 @@ pub enum ListFailureKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ListRefusal {
-    /// The provider has no such list or filter, so nobody can remedy this.
+    /// The provider rejects the request, as it does if it has no such list or filter.
     NotOffered,
+    /// The provider has the list, but cannot limit it to a period.
+    Unfiltered,
     /// The key lacks the permission.
     Forbidden,
 }

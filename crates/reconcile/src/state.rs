@@ -725,7 +725,7 @@ impl ReconciliationState {
         if let Some(why) = self.left_out_accounts(scope) {
             return LiveReconciliationStatus::NotKnown { why };
         }
-        if let Some(name) = self.refused_lists(ListRefusal::Forbidden).first() {
+        if let Some(name) = self.refused_lists(&[ListRefusal::Forbidden]).first() {
             let why = format!("the key may not list {name}. Give it that permission");
             return LiveReconciliationStatus::NotKnown { why };
         }
@@ -781,19 +781,21 @@ impl ReconciliationState {
         }
         let count = self.count_just_paid();
         gaps.extend((count > 0).then_some(ReconciliationBlindSpot::JustPaid { count }));
-        let refused = self
-            .refused_lists(ListRefusal::NotOffered)
-            .into_iter()
-            .cloned();
+        let refused = self.lists_not_offered().into_iter().cloned();
         gaps.extend(refused.map(|name| ReconciliationBlindSpot::RefusedList { name }));
         gaps.extend(self.blind_spot_of_accounts(scope));
         gaps
     }
 
-    /// Returns the names of the lists of refunds or disputes that were refused for this reason at the last attempt.
-    pub(super) fn refused_lists(&self, reason: ListRefusal) -> BTreeSet<&String> {
+    /// Returns the names of the lists of refunds or disputes that the provider does not have by time.
+    pub(super) fn lists_not_offered(&self) -> BTreeSet<&String> {
+        self.refused_lists(&[ListRefusal::NotOffered, ListRefusal::Unfiltered])
+    }
+
+    fn refused_lists(&self, reasons: &[ListRefusal]) -> BTreeSet<&String> {
         let lists = self.accounts.values().flat_map(|account| &account.changes);
-        let refused = lists.filter(|(_, list)| list.refusal == Some(reason));
+        let refused =
+            lists.filter(|(_, list)| list.refusal.is_some_and(|why| reasons.contains(&why)));
         refused.map(|(name, _)| name).collect()
     }
 

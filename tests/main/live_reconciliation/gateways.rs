@@ -1,6 +1,7 @@
 //! Providers other than Stripe, whose lists lag, leave charges out or do not exist.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 
@@ -195,6 +196,27 @@ async fn a_late_chargeback_is_found_and_a_forbidden_list_is_not_known() {
     let why = "the key may not list refunds. Give it that permission".to_owned();
     assert_eq!(summary.status, LiveReconciliationStatus::NotKnown { why });
     assert_eq!(findings(&summary), ["old charged_back"]);
+}
+
+#[tokio::test]
+async fn a_list_that_was_read_and_is_now_rejected_is_not_known() {
+    static IS_REJECTED: AtomicBool = AtomicBool::new(false);
+    let behind_proxy = |request: &Request| match request.path.rsplit('/').next().unwrap() {
+        "refunds" if IS_REJECTED.load(Ordering::SeqCst) => (404, json!({"errors": []})),
+        "refunds" => (200, json!({"refunds": []})),
+        "disputes" => (404, json!({"errors": []})),
+        _ => square(request),
+    };
+    let mut shop = Shop::open("square", &[(1, "main", "paid", 9)], behind_proxy).await;
+    let status = update(&mut shop.reconciler, 0).await.remove(0).status;
+    assert_eq!(status, LiveReconciliationStatus::Compared);
+
+    IS_REJECTED.store(true, Ordering::SeqCst);
+    let status = update(&mut shop.reconciler, 4_000).await.remove(0).status;
+    assert!(
+        matches!(&status, LiveReconciliationStatus::NotKnown { why } if why.contains("now rejected")),
+        "{status:?}"
+    );
 }
 
 #[tokio::test]

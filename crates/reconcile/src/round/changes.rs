@@ -2,6 +2,7 @@
 //! and through the refunds that the shop has booked. Each source continues from its own position.
 
 use super::ReconciliationRound;
+use crate::accounts::ChangeListProgress;
 use crate::periods::Standing;
 use crate::rows::{BookedRefund, BookedRefundSelection};
 use crate::state::BookedRefundPosition;
@@ -38,6 +39,18 @@ pub struct ChangeListPage {
     pub rest: Option<String>,
     pub refusal: Option<ListRefusal>,
     pub requests: usize,
+}
+
+impl ChangeListPage {
+    /// A list that the provider has returned before is no limit of that provider, so its rejection is a failure.
+    fn unless_withdrawn(self, progress: &ChangeListProgress) -> Result<Self, String> {
+        if progress.was_read && self.refusal == Some(ListRefusal::NotOffered) {
+            let why = "this list was read before, and is now rejected. Check what lies between unstuck and the \
+                       provider, such as a proxy. If the provider has withdrawn the list, remove it from the adapter";
+            return Err(why.to_owned());
+        }
+        Ok(self)
+    }
 }
 
 impl ReconciliationRound<'_> {
@@ -119,7 +132,7 @@ impl ReconciliationRound<'_> {
         // A cursor may have expired, so a list that has failed starts its period again.
         progress.unfinished = None;
         progress.listed_to.get_or_insert(window.from);
-        let page = match page {
+        let page = match page.and_then(|page| page.unless_withdrawn(progress)) {
             Ok(page) => page,
             Err(why) => {
                 self.change_lists.pop();
@@ -129,6 +142,7 @@ impl ReconciliationRound<'_> {
         };
         progress.refusal = page.refusal;
         let is_refused = page.refusal.is_some();
+        progress.was_read |= !is_refused;
         match page.rest {
             // A list that becomes readable is read for the whole window.
             _ if is_refused => progress.listed_to = None,

@@ -12,7 +12,6 @@ use super::{
     ReconciliationRound, ReconciliationStep, Stage,
 };
 use crate::coverage::merge_touching_windows;
-use crate::list_failure::ListRefusal;
 use crate::periods::{CHARGES_PER_PAGE, Standing};
 use crate::state::RemainingReconciliationWork;
 use payments::ids::ProviderAccount;
@@ -140,7 +139,7 @@ impl ReconciliationRound<'_> {
 
         let shows_changes = (capabilities.lists_changes || capabilities.lists_by_update_time())
             && state
-                .refused_lists(ListRefusal::NotOffered)
+                .lists_not_offered()
                 .iter()
                 .all(|name| self.scope.failure_list.as_ref() == Some(name))
             && state.assumed_at.is_none_or(|at| at < window.from);

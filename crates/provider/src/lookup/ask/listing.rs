@@ -240,7 +240,7 @@ impl LookupRunner<'_> {
             Some(refusal)
         } else {
             let is_unfiltered = listed.completeness == Completeness::FilterIgnored;
-            (is_unfiltered || is_endless).then_some(ListRefusal::NotOffered)
+            (is_unfiltered || is_endless).then_some(ListRefusal::Unfiltered)
         };
         let is_refused = refusal.is_some();
         if !is_refused && !has_more && listed.completeness != Completeness::Complete {
