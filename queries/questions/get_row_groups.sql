@@ -8,16 +8,16 @@ SELECT g.method, g.account, bool_or(g.kind = 'recent') AS is_recent, min(g.oldes
     FILTER (WHERE g.day IS NOT NULL) AS open_days
 FROM (
   SELECT r.method, r.account, r.kind, r.day, min(r.at) AS oldest, max(r.at) AS newest, count(*) AS payments,
-    coalesce(sum(hashtext(r.id)), 0) AS ids, coalesce(max(r.writer), hashtext(max(r.written_at)::text)) AS last_write
+    coalesce(sum(hashtext(r.id)), 0) AS ids, max(r.writer) AS last_write
   FROM (
     SELECT lower(coalesce(p.provider, '')) AS method, nullif(p.provider_account, '') AS account, 'unfinished' AS kind, p.created_at AS at,
       CASE WHEN p.provider_ref IS NULL AND isfinite(p.created_at) THEN floor(extract(epoch FROM p.created_at) / 86400)::bigint END AS day,
-      p.id, p.row_writer AS writer, p.updated_at AS written_at
+      p.id, p.row_writer AS writer
     FROM {payments: open} p
     WHERE p.is_unfinished
     UNION ALL
     (SELECT lower(coalesce(p.provider, '')), nullif(p.provider_account, ''), 'paid', p.created_at, NULL::bigint,
-      NULL::text, NULL::bigint, NULL::timestamptz
+      NULL::text, NULL::bigint
     FROM payments p WHERE p.status IN ('succeeded', 'refunded')
 -- if payments.scanned_for_created
       -- Any paid row is a bound, and the first in the table leaves little to sort.
@@ -27,12 +27,12 @@ FROM (
 -- if payments.provider_account
     UNION ALL
     SELECT lower(coalesce(p.provider, '')), nullif(p.provider_account, ''), 'recent', p.created_at, NULL::bigint,
-      NULL::text, NULL::bigint, NULL::timestamptz
+      NULL::text, NULL::bigint
     FROM payments p
     WHERE p.created_at_raw >= {$1 as payments.created_at}
     UNION ALL
     (SELECT lower(coalesce(p.provider, '')), nullif(p.provider_account, ''), 'recent', p.created_at, NULL::bigint,
-      NULL::text, NULL::bigint, NULL::timestamptz
+      NULL::text, NULL::bigint
     FROM payments p ORDER BY p.created_at_raw DESC LIMIT 1)
 -- end
   ) r

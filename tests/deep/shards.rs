@@ -108,7 +108,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
         checked
             .sql()
             .replace("\"public\".", &format!("{schema}."))
-            .replace("t.xmin::text", "''")
+            .replace("t.xmin::text", "'0'")
     );
     let statement = ground
         .admin

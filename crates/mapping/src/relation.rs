@@ -422,7 +422,9 @@ impl<'s> MappedRelation<'s> {
 
     fn row_writer_sql(&self) -> &'static str {
         if self.has_xmin() && !self.schema.is_citus_coordinator() {
-            "t.xmin::text::bigint"
+            // The counter of transactions wraps around, so `xmin` is measured back from its present value.
+            "(txid_snapshot_xmax(txid_current_snapshot()) \
+             - ((txid_snapshot_xmax(txid_current_snapshot()) - t.xmin::text::bigint) & 4294967295))"
         } else {
             "NULL::bigint"
         }

@@ -315,6 +315,6 @@ pub struct OpenDay {
     pub(crate) count: u64,
     /// The sum of the hashes of their ids.
     pub(crate) ids: i64,
-    /// It changes when one of them is written. A view without `updated_at` has none.
+    /// The newest transaction that wrote one of them. A view has none, and an UPDATE by hand may skip its `updated_at`.
     pub(crate) last_write: Option<i64>,
 }
