@@ -9,6 +9,7 @@ mod left_out;
 
 use std::collections::{BTreeMap, HashSet};
 
+use crate::backlog::left_open_by_incident;
 use crate::lookup_summary::{PaymentLookupSummary, PaymentTally};
 use crate::snapshot::Snapshot;
 use guard::payment_state::PaymentState;
@@ -213,9 +214,12 @@ impl Incident {
                 }
             }
         }
+        let step_of = |record: &Record| Some(steps.newest_lookup(record)?.next);
+        let left_open = left_open_by_incident(&open.without_risk, step_of).into_iter();
+        let left_open: HashSet<&RecordId> = left_open.map(|record| &record.id).collect();
         for record in &open.without_risk {
             if let Some(known) = steps.newest_lookup(record)
-                && known.next.fits_bulk_plan()
+                && (known.next.fits_bulk_plan() || left_open.contains(&record.id))
             {
                 list.add_open_payment(record, Some(&known), steps);
                 if findings.of_operation(&record.id).is_some() {

@@ -48,6 +48,24 @@ async fn the_console_ends_timeouts_and_unpaid_intents_on_the_same_night() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_console_ends_an_unpaid_row_of_the_incident_that_blocks_no_client() {
+    let service = service_without_recoverer().await;
+    service.strand(&["charged", "unpaid"], SENT).await;
+    service.charge("charged", "charged");
+    service.leave_unpaid("unpaid").await;
+    service
+        .sql("UPDATE requests SET state = 'finished', code = 202 WHERE key = 'unpaid'")
+        .await;
+    let owner = service.connect_as_owner().await;
+    let portal = [("ord_unpa", "none")];
+    let mut operator = ObedientOperator::sit_down(&service.place, owner).with_portal(&portal);
+    operator.obey_until_closed(&service.approver()).await;
+    let states =
+        "SELECT status FROM payments WHERE id IN ('pay_charged', 'pay_unpaid') ORDER BY id";
+    assert_eq!(service.texts(states).await, ["paid", "failed"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_listed_charge_stops_none_unless_it_is_another_applications() {
     let service = service_without_recoverer().await;
     service.strand(&["timeout"], SENT).await;

@@ -14,7 +14,7 @@ use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::look_up_idempotency_records;
 use crate::service_store::ServiceStore;
 use guard::payment_state::PaymentState;
-use monitor::backlog::made_during_incident;
+use monitor::backlog::{left_open_by_incident, made_during_incident};
 use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
 use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
@@ -92,14 +92,25 @@ impl LookupTask {
             let positions =
                 unresolved_record_list_indexes(snapshot, self.store.policy().stuck_after);
             let mut open = unresolved_records_by_index(snapshot, &positions);
-            // A shop always has abandoned checkouts, so only those of the incident are looked up.
-            let set_aside = &snapshot.details.set_aside;
-            open.extend(made_during_incident(set_aside, &open, snapshot.db_now));
+            open.extend(self.unpaid_of_incident(snapshot, &open));
             let open = targets(open, snapshot);
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
         snapshot.survey = Some(Arc::clone(&self.results.borrow()));
+    }
+
+    /// Most shops always have abandoned checkouts, so only those of the incident are looked up. Those that are to be
+    /// ended stay when the stuck payments are done.
+    fn unpaid_of_incident<'s>(&self, snapshot: &'s Snapshot, stuck: &[&Record]) -> Vec<&'s Record> {
+        let set_aside = &snapshot.details.set_aside;
+        let results = self.results.borrow();
+        let step_of = |record: &Record| Some(results.result_for_record(record)?.next);
+        let mut unpaid = made_during_incident(set_aside, stuck, snapshot.db_now);
+        unpaid.extend(left_open_by_incident(&Vec::from_iter(set_aside), step_of));
+        let mut seen = HashSet::new();
+        unpaid.retain(|record| seen.insert(&record.id));
+        unpaid
     }
 }
 
