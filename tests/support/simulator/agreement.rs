@@ -3,9 +3,11 @@
 
 use serde_json::Value;
 
-use super::shop::{Order, Shop};
+use super::shop::{Attempt, Order, Shop};
 use super::{attempt_named, findings_in, items, printed};
 use crate::support::command::Place;
+
+const DAY: i64 = 86_400;
 
 struct Answers {
     check: Value,
@@ -89,10 +91,18 @@ fn about_order(answers: &Answers, order: &Order, ticket: &Value) -> Vec<String> 
         .map(|one| (one.name.as_str(), one.cents))
         .collect();
     let mut faults = Vec::new();
-    for (who, named) in [
-        ("findings", refunds(twice)),
-        ("the ticket", refunds(items(&ticket["give_back"]))),
-        ("the report", refunds(owed)),
+    // A person decides about charges that lie more than a day apart, so only the finding shows the second one.
+    let is_far_apart = |extra: &Attempt| order.attempts[0].seconds_ago - extra.seconds_ago > DAY;
+    let is_left_to_person = order.extra_charge().is_some_and(is_far_apart);
+    let to_refund = if is_left_to_person { &[] } else { &truth[..] };
+    for (who, named, truth) in [
+        ("findings", refunds(twice), &truth[..]),
+        (
+            "the ticket",
+            refunds(items(&ticket["give_back"])),
+            to_refund,
+        ),
+        ("the report", refunds(owed), to_refund),
     ] {
         if named != truth {
             faults.push(format!("{who} would refund {named:?}, and not {truth:?}"));

@@ -146,8 +146,9 @@ impl Story {
             | Self::OldDoubleRefunded
             | Self::PaidInParts
             | Self::CardVerified => &["charged_once"],
+            // An order that counts as paid is never called not charged.
+            Self::HoldLapsed => &["in_doubt", "not_known"],
             Self::Declined
-            | Self::HoldLapsed
             | Self::ChargedBack
             | Self::Refunded
             | Self::RefundedAndCancelled
