@@ -1,6 +1,6 @@
 //! Lays a document out as rows. A terminal, a pipe and the console get the same ones, and only colour and wrap them.
 
-use crate::{Block, Count, Document, Extent, INDENT, Table, Text};
+use crate::{Block, Count, Document, Extent, INDENT, Table, Text, Tone};
 
 /// The number of spaces between two columns.
 const GAP: usize = 2;
@@ -146,7 +146,9 @@ impl Layout {
     fn add_count(&mut self, count: &Count) {
         let label = count.label.clone().padded(self.widths.label);
         let money = format!("   {:>1$}   ", count.money, self.widths.money);
-        let lead = Text::from(format!("{:>5}  ", count.count)) + label + money;
+        let lead = Text::strong(Tone::Plain, format!("{:>5}  ", count.count))
+            + label
+            + Text::strong(Tone::Plain, money);
         self.add_row(lead, count.hint.clone());
     }
 

@@ -128,7 +128,15 @@ impl StatementDialog {
             Command::Ticket(SupportCaseCommand::Export) => {
                 return Effect::Export(vec![self.file(now)]).into();
             }
-            Command::Guard(PlanDialogCommand::AcceptProposals) => self.accept_proposals(),
+            Command::Guard(PlanDialogCommand::AcceptProposals) => {
+                if self.entries.iter().all(|entry| entry.proposal().is_none()) {
+                    return UiRequests::info_notice(
+                        "No line has a proposal. Take each with Ctrl+N.",
+                        now,
+                    );
+                }
+                self.accept_proposals();
+            }
             Command::Guard(PlanDialogCommand::TakeSuggestion) => self.take_suggestion(),
             Command::Guard(PlanDialogCommand::NextField) => self.move_down(),
             Command::Guard(PlanDialogCommand::PreviousField) => {

@@ -71,7 +71,14 @@ impl Results<'_> {
         add_problems(page, problems.into_iter().map(describe).collect());
         if self.all <= MAX_PAYMENTS_DESCRIBED {
             for report in others {
-                page.details(|page| page.add_item(INDENT, describe(report)));
+                let status = status_label(report.result.status);
+                page.details(|page| {
+                    page.add_item(
+                        INDENT,
+                        Text::from(format!("{}  ", name(&report.id))) + status,
+                    );
+                    page.add_item(INDENT.repeat(2), Text::faint(&report.result.detail));
+                });
             }
         }
     }

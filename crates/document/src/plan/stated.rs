@@ -23,7 +23,7 @@ pub(super) fn add_table(page: &mut Document, rows: &[StatementRow]) {
     rows.sort_by_key(|row| (rank(row), row.began));
     let doubtful = rows.iter().filter(|row| row.doubt.is_some()).count();
     let verdict = match doubtful {
-        0 => "No line is in doubt.".to_owned(),
+        0 => "No line stands out.".to_owned(),
         count => format!("{count} of {} in doubt, listed first.", rows.len()),
     };
     let late = rows.iter().filter_map(|row| row.late_until).max();

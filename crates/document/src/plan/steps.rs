@@ -75,8 +75,8 @@ pub fn add_step(
         return page.add_remark(Text::faint(NO_CHARGE));
     }
     page.details(|page| {
-        page.add_note("Limits", [&wording.will_not]);
         page.add_note("No undo", [&wording.cannot_undo]);
+        page.add_note("Limits", [&wording.will_not]);
         page.add_note("If it fails", [&wording.if_it_fails]);
     });
 }

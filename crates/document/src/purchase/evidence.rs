@@ -128,11 +128,11 @@ pub fn add_timeline(page: &mut Document, case: &SupportCase, timeline: &CaseTime
         rows.push(vec![Text::faint(time), Text::faint(after), source, what]);
     }
     for (lane, gap) in &timeline.gaps {
-        let tone = match gap {
-            EmptyLaneReason::NotReached => Tone::Faint,
-            EmptyLaneReason::NoSource => Tone::Unknown,
+        let (tone, sign) = match gap {
+            EmptyLaneReason::NotReached => (Tone::Faint, "–"),
+            EmptyLaneReason::NoSource => (Tone::Unknown, "?"),
         };
-        let cells = ["–", "", lane.as_str(), gap.as_str()];
+        let cells = [sign, "", lane.as_str(), gap.as_str()];
         rows.push(cells.map(|cell| Text::toned(tone, cell)).to_vec());
     }
     page.add_columns(&["time", "after", "source", "event"], 4, rows);

@@ -97,7 +97,12 @@ impl StatementDialog {
                 explanation = wrap_lines(&entry.explanation(&standing), width, canvas);
             }
         }
-        lines.push(Line::empty());
+        let position = if self.entries.len() > height {
+            format!(" line {} of {}", self.cursor + 1, self.entries.len())
+        } else {
+            String::new()
+        };
+        lines.push(Line::new(StyleRole::Dim, position));
         lines.extend(explanation);
         lines
     }
@@ -153,7 +158,8 @@ impl Entry {
                 Standing::new(StyleRole::Key, "proposed", why, charge)
             }
             Some(Suggestion::Nearest(statement)) if statement.denies_charge() => {
-                let why = "no charge is near, but one may exist or still come. Check it in the provider's portal, and take it with Ctrl+N.";
+                let why = "no charge is near, but one may exist or still come. Check it in the provider's portal, and take it with Ctrl+N. \
+                           It is accepted once no unpaired charge fits.";
                 Standing::new(StyleRole::Dim, "nearest", why, None)
             }
             Some(Suggestion::Nearest(_)) => {
