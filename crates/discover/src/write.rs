@@ -78,7 +78,7 @@ pub fn merge_into_config(
     } = Sections::write(described, addition)?;
 
     extend_list(described, "ignored_tables", addition.ignored_tables)?;
-    if let Some((provider, links)) = addition.links.filter(|_| takes_links) {
+    if takes_links && let Some((provider, links)) = addition.links {
         provider_section::add_charge_links_setting(
             &mut document,
             provider,

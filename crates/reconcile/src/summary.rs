@@ -72,7 +72,10 @@ impl LiveReconciliationSummary {
     /// Has each charge that names none of our rows name the payments whose stated `none` it may contradict.
     pub fn name_denied_payments(&mut self, statements: &[AppliedStatement], database: usize) {
         for finding in &mut self.findings {
-            let Some(money) = finding.money.as_ref().filter(|_| finding.may_be_foreign()) else {
+            if !finding.may_be_foreign() {
+                continue;
+            }
+            let Some(money) = &finding.money else {
                 continue;
             };
             let denied = statements.iter().filter(|stated| {

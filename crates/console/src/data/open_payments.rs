@@ -212,7 +212,10 @@ impl ConsoleData {
     /// Counts the payments whose webhook was resent some time ago, and that the handler has not recorded.
     pub(crate) fn fruitless_resends(&self) -> usize {
         const HANDLER_TIME: Seconds = Seconds(30);
-        let Some(snapshot) = self.snapshot().filter(|_| self.resends_webhooks()) else {
+        if !self.resends_webhooks() {
+            return 0;
+        }
+        let Some(snapshot) = self.snapshot() else {
             return 0;
         };
         let is_fruitless = |decision: &&ResumeRequest| {

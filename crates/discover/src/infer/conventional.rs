@@ -98,8 +98,8 @@ impl ProposedTableMapping {
     /// Takes back the guesses of these roles whose columns no row fills.
     pub(crate) fn drop_unused(&mut self, roles: &[&str], rows: &[Row]) {
         for role in roles {
-            let column = self.column(role).filter(|_| self.is_guess(role));
-            if column.is_some_and(|column| row::is_never_set(rows, column)) {
+            let is_unused = |column| row::is_never_set(rows, column);
+            if self.is_guess(role) && self.column(role).is_some_and(is_unused) {
                 self.remove_field_mapping(role);
             }
         }

@@ -169,11 +169,11 @@ fn describe_own_rows(
     payments: &Payments,
 ) -> Sampled<Option<DiscoveredOrderTable>> {
     let (table, rows) = (&payments.table, &payments.rows);
-    let id = payments
-        .mapping
-        .column("id")
-        .and_then(|name| table.column(name));
-    let Some(id) = id.filter(|_| names::ORDERS.has_table(&table.name)) else {
+    if !names::ORDERS.has_table(&table.name) {
+        return Ok(None);
+    }
+    let id = payments.mapping.column("id");
+    let Some(id) = id.and_then(|name| table.column(name)) else {
         return Ok(None);
     };
     let mut order = DiscoveredOrderTable::new(table, rows, id, None);
@@ -272,7 +272,10 @@ impl DiscoveredOrderTable {
 
     /// Returns the SQL of the order's id for a payment `t` and for an order `t`, if it takes the tenant too.
     pub(crate) fn derived_ids(&self) -> Option<(String, String)> {
-        let hop = self.hop.as_ref().filter(|_| self.is_numbered_per_scope)?;
+        if !self.is_numbered_per_scope {
+            return None;
+        }
+        let hop = self.hop.as_ref()?;
         let scope = hop.scope.iter();
         let (own, theirs): (String, String) = scope
             .map(|(own, target)| {

@@ -155,7 +155,9 @@ fn exclude_unfit_statements(proposals: &mut [ProposedRecoveryStep]) {
             .as_ref()
             .and_then(|step| step.stated.as_ref());
         // An open request shows that it was planned alone.
-        if let Some(row) = row.filter(|_| is_group && !proposal.has_open_request())
+        if is_group
+            && !proposal.has_open_request()
+            && let Some(row) = row
             && let Some(doubt @ StatementDoubt::Unusual(_)) = &row.doubt
         {
             let typed = row.statement.as_typed();

@@ -32,8 +32,10 @@ impl PoolCharge {
 
     /// Returns the charge's time if it can be compared by the second.
     pub(super) fn exact_time(&self) -> Option<Instant> {
+        if self.charge.details.has_rough_time {
+            return None;
+        }
         self.made_at()
-            .filter(|_| !self.charge.details.has_rough_time)
     }
 
     /// Whether the customer has paid, or may yet pay, money that has not gone back.

@@ -81,7 +81,11 @@ pub fn suggest_next_action(data: &ConsoleData, list: &Incident) -> Option<Sugges
     let after_resend = (data.fruitless_resends() > 0).then(|| {
         SuggestedAction::elsewhere("queue the stored events again, or write the rows".to_owned())
     });
-    let own_advice = (assessment.waiting.as_ref()).filter(|_| cannot_ask && after_resend.is_none());
+    let own_advice = if cannot_ask && after_resend.is_none() {
+        assessment.waiting.as_ref()
+    } else {
+        None
+    };
     follow_plans(data, snapshot, list)
         .or_else(|| own_advice.map(|alarm| SuggestedAction::elsewhere(alarm.next.clone())))
         .or_else(|| first_own_step(data, list))

@@ -56,7 +56,9 @@ pub(crate) fn find(sample: &Sample, payments: &Payments) -> Sampled<Option<Provi
     let mut values: BTreeSet<String> = column.known_values().into_iter().collect();
     let mut with_ids = BTreeSet::new();
     for (row, value) in stored.into_iter().enumerate() {
-        with_ids.extend(value.clone().filter(|_| has_id(row)));
+        if has_id(row) {
+            with_ids.extend(value.clone());
+        }
         values.extend(value);
     }
     let is_id = |value: &String| value.parse::<i64>().is_ok() || is_uuid(&value.as_str().into());

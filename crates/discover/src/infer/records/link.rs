@@ -396,9 +396,8 @@ impl Link {
             times.find(|column| count(&column.name, &begun, &is_near) * 2 > self.pairs.len());
         if let Some(column) = created {
             records.accept(Claim::proven("created_at", column.source()));
-        } else if let Some(sql) = self
-            .time_of_payment(table, payments)
-            .filter(|_| !records.has("created_at"))
+        } else if !records.has("created_at")
+            && let Some(sql) = self.time_of_payment(table, payments)
         {
             records.set_field_mapping("created_at", ColumnRoleSource::Sql(sql), Guess);
         }
