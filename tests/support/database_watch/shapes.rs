@@ -245,6 +245,8 @@ const MAY_BE_CALLED: &[&str] = &[
     "to_timestamp",
     "translate",
     "trim",
+    "txid_current_snapshot",
+    "txid_snapshot_xmax",
     "union",
     "unnest",
     "upper",
