@@ -345,11 +345,32 @@ fn infer_table_column_changes(
         } else if before.is_empty() {
             infer_change_from_column_default(column, &after)
         } else {
+            let before = before_the_call(&column.name, before, &after);
             infer_change_from_rows(&column.name, column.role.as_deref(), &before, &after, 0)
         };
         (column.name.clone(), change)
     };
     table.columns.iter().map(of_column).collect()
+}
+
+/// An abandoned checkout has come further than a payment whose worker died, and may already have the value that all
+/// finished rows share. The other rows then show what was filled in or counted up.
+fn before_the_call(
+    name: &str,
+    before: Vec<ValueWithCreationTime>,
+    after: &[ValueWithCreationTime],
+) -> Vec<ValueWithCreationTime> {
+    let ([(shared, _), _, _, ..], 1) = (after, count_distinct_values(after)) else {
+        return before;
+    };
+    let others = before.iter().filter(|(value, _)| value != shared);
+    let others: Vec<ValueWithCreationTime> = others.cloned().collect();
+    let is_earlier =
+        is_version_counter_name(name) || enough_values_pass_test(&others, 10, is_empty);
+    if others.is_empty() || !is_earlier {
+        return before;
+    }
+    others
 }
 
 /// Whether at least `tenths` out of every ten sampled column values satisfy `test`.

@@ -194,7 +194,7 @@ impl SampledPaymentOperation {
     }
 
     /// Returns one column of [`Self::row_as_written_for_outcome`].
-    pub(crate) fn written(&self, part: PaymentOperationRowKind, column: &str) -> Option<&Value> {
+    pub fn written(&self, part: PaymentOperationRowKind, column: &str) -> Option<&Value> {
         self.row_as_written_for_outcome(part)?.get(column)
     }
 

@@ -342,3 +342,17 @@ async fn last_send_after_is_asked_once_and_stored_where_the_database_has_none() 
     assert!(install().output.contains("'last_send_after_s', 300"));
     assert_eq!(stored().await, Some(2700));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_words_of_a_decline_are_drafted_only_for_declines() {
+    let columns = "ALTER TABLE payments ADD failure_message text, ADD started_at timestamptz;
+        UPDATE payments SET failure_message = 'Your card was declined.' WHERE status = 'failed';
+        UPDATE payments SET started_at = created_at WHERE status = 'processing'";
+    let service = Service::start(columns, "").await;
+    service.set_up();
+    let text = configuration(&service.place);
+    let message = "THEN {reason} ELSE 'Your card was declined.' END";
+    assert!(text.contains(message), "{text}");
+    assert!(text.contains(r#"started_at = "{null}""#), "{text}");
+    assert_eq!(service.rehearse(0)["writes"]["fail"], score(2, 2));
+}

@@ -21,7 +21,7 @@ use serde_json::{Map, Value};
 
 use super::{Example, FILL_IN_MARKER, sql};
 use crate::DiscoveredDatabase;
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, quote_sql_literal};
 use crate::sample::row;
 
 /// The words of a service's fixed messages and URL paths, beside its statuses and the terms of payments.
@@ -137,6 +137,10 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         column: &CatalogueColumn,
         samples: &[ExampleValue<'_>],
     ) -> Value {
+        if column.is_time() && !samples.is_empty() && samples.iter().all(|one| one.value.is_null())
+        {
+            return "{null}".into();
+        }
         if matches!(
             column.kind(),
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
@@ -354,7 +358,27 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             }
             Value::Null | Value::Array(_) | Value::Object(_) => false,
         };
-        may_be_copied.then(|| first.value.clone())
+        may_be_copied.then(|| self.only_for_declines(path, &first.value))
+    }
+
+    /// `fail` also ends payments that nobody has declined, and their rows must not give a decline as the reason.
+    fn only_for_declines(&self, path: &[&str], value: &Value) -> Value {
+        let payments = self.found.mapped_payments_table();
+        let column = payments.and_then(|(table, _)| table.column(path.first()?));
+        let is_free_reason = column.is_some_and(|column| {
+            mentions(&column.name, &[Topic::Reason])
+                && column.labels.is_none()
+                && column.checks.is_empty()
+        });
+        match value.as_str() {
+            Some(text) if is_free_reason && self.step == RehearsedRecoveryStep::Fail => {
+                sql::sql_expression_value(&format!(
+                    "CASE WHEN {{reason}} IN ('not_charged', 'reversed') THEN {{reason}} ELSE {} END",
+                    quote_sql_literal(text)
+                ))
+            }
+            Some(_) | None => value.clone(),
+        }
     }
 
     /// Returns the template for a fixed text around an id, such as `/payments/{payment}` or `order:{order}`.
