@@ -1,6 +1,7 @@
 //! A table that may hold idempotency records or orders is mapped if values prove it, and is never dropped silently.
 
-use super::recovery::{assert_has_lines, init};
+use super::conversation::{REVIEW, converse};
+use super::recovery::{assert_has_lines, configuration, init};
 use super::shapes::{ORDERS, Shop};
 
 /// Every payment is paid, and no other charge exists.
@@ -84,4 +85,51 @@ async fn an_offer_that_was_made_long_ago_is_no_proven_order() {
     let text = init(&shop.place);
     assert_has_lines(&text, "undecided_tables = [\"public.lessons\"]");
     assert!(!text.contains("\norder_id ="), "{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_records_of_one_kind_of_request_are_linked_once_a_person_names_it() {
+    let records = "CREATE TABLE idempotency_keys (key text PRIMARY KEY, operation text, payment_id int REFERENCES payments,
+          response jsonb, created_at timestamptz NOT NULL);
+        INSERT INTO idempotency_keys SELECT md5(kind || id), kind, id, '{}', created_at
+        FROM payments, unnest('{authorise,capture}'::text[]) kind";
+    let shop = healthy(records).await;
+    converse(
+        &shop.place,
+        &[
+            (REVIEW, "8"),
+            ("Which table holds the idempotency records", "1"),
+            ("Which records belong to requests", "operation = 'capture'"),
+        ],
+    );
+    assert_has_lines(
+        &configuration(&shop.place),
+        "record = { payment_id = \"id\" }",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_with_a_placeholder_for_its_response_code_is_stuck() {
+    let records = "CREATE TABLE idempotency_keys (key text PRIMARY KEY, payment_id int REFERENCES payments, status_code int NOT NULL,
+          response jsonb NOT NULL, created_at timestamptz NOT NULL);
+        INSERT INTO idempotency_keys SELECT md5(id::text), id, CASE id WHEN 7 THEN 0 ELSE 201 END, '{}', created_at FROM payments";
+    let shop = Shop::start(records).await;
+    init(&shop.place);
+    let stuck = shop.place.run(&["list", "stuck", "--json"]).json();
+    assert_eq!(stuck["rows"][0]["payment"], "7", "{stuck}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_counter_is_drafted_although_abandoned_checkouts_have_its_last_value() {
+    let shop = Shop::start(
+        "ALTER TABLE payments ADD version int;
+        UPDATE payments SET version = CASE id WHEN 7 THEN 2 ELSE 3 END",
+    )
+    .await;
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    let text = configuration(&shop.place);
+    assert!(
+        ran.code == 0 && text.contains("version + 1"),
+        "{ran:?} {text}"
+    );
 }

@@ -8,6 +8,8 @@ mod link;
 mod provider_key;
 mod states;
 
+use std::borrow::Cow;
+
 use mapping::Relation;
 use vocabulary as names;
 
@@ -17,7 +19,7 @@ use super::proposal::{OpenTable, ProposedTableMapping};
 use super::zone;
 use crate::ask::Answers;
 use crate::sample::catalogue::{CatalogueColumn, Table};
-use crate::sample::row;
+use crate::sample::row::{self, Row};
 use crate::sample::{Missing, Sample, Sampled};
 use columns::Shape;
 pub(crate) use columns::{holds_requests, holds_stored_responses};
@@ -123,6 +125,7 @@ fn read(
     let mut mapping = columns::draft(table, rows);
     answers.apply(Relation::IdempotencyKeys, &mut mapping);
     let shape = columns::shape(table, &mapping, rows);
+    let rows = &*selected_rows(sample, table, &mapping, rows)?;
     let link = match payments {
         Some(payments) => link::find(sample, (table, rows, &mapping), payments)?,
         None => None,
@@ -155,6 +158,21 @@ fn read(
     Ok(records)
 }
 
+/// A payment may have a record for each kind of request, so only those that `only` selects can prove the link.
+fn selected_rows<'r>(
+    sample: &Sample,
+    table: &Table,
+    mapping: &ProposedTableMapping,
+    rows: &'r [Row],
+) -> Sampled<Cow<'r, [Row]>> {
+    let Some(condition) = mapping.row_filter() else {
+        return Ok(rows.into());
+    };
+    let tested = rows.iter().zip(sample.test(table, rows, condition)?);
+    let selected = tested.filter(|(_, is_selected)| *is_selected);
+    Ok(selected.map(|(row, _)| row.clone()).collect())
+}
+
 impl Records {
     fn may_be_mapped(&self, payments: Option<&Payments>) -> bool {
         let has_nothing_to_compare =
@@ -172,7 +190,7 @@ impl Records {
 
     pub fn as_open(&self) -> OpenTable {
         let link = self.link.as_ref().map_or(
-            "nothing ties them to the payments".to_owned(),
+            "no value ties one to each payment".to_owned(),
             Link::describe,
         );
         OpenTable {

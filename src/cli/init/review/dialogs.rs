@@ -170,12 +170,21 @@ impl Dialog<'_, '_, '_, '_, '_> {
             Some(answer) if answer == ALL_ROWS => Change::Remove,
             Some(condition) => Change::Set(ColumnRoleSource::Where(condition)),
         };
-        let correction = Correction {
+        let mut corrections = vec![Correction {
             relation,
             role: "only",
             change,
-        };
-        self.apply(&[correction]).await
+        }];
+        // Records of another kind of request may be tied to the payments in another way.
+        if relation == Relation::IdempotencyKeys {
+            corrections.push(Correction::of_payments("record", Change::ProposeAgain));
+            corrections.push(Correction {
+                relation,
+                role: "payment_id",
+                change: Change::ProposeAgain,
+            });
+        }
+        self.apply(&corrections).await
     }
 
     /// Returns `None` if the role stays as it is.

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use payments::evidence::ObservedCharge;
 use rehearsal::history::{PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation};
 
-use crate::infer::basis::Basis::{self, Proven};
+use crate::infer::basis::Basis::{self, Answered, Proven};
+use crate::sample::row;
 use crate::{DiscoveredDatabase, ProposedDatabaseMapping};
 use mapping::ColumnRoleSource;
 
@@ -47,11 +48,15 @@ impl ProposedDatabaseMapping {
             .collect()
     }
 
-    /// Sets the template of the provider's idempotency key on the table of records, or on the payments if there is none.
-    pub fn set_provider_key_template(&mut self, template: String, basis: Basis) {
+    fn unmap_provider_key(&mut self) {
         for relation in self.payments.iter_mut().chain(&mut self.records) {
             relation.remove_field_mapping("provider_key");
         }
+    }
+
+    /// Sets the template of the provider's idempotency key on the table of records, or on the payments if there is none.
+    pub fn set_provider_key_template(&mut self, template: String, basis: Basis) {
+        self.unmap_provider_key();
         let is_separate = self.idempotency_table_if_separate().is_some();
         let relation = if is_separate {
             &mut self.records
@@ -65,14 +70,19 @@ impl ProposedDatabaseMapping {
 }
 
 impl DiscoveredDatabase {
-    /// Infers the template from which the service builds the idempotency key that it sends to the provider,
-    /// adds it to the table mapping, and returns its name. `charges` has the provider's charge for each operation of
-    /// `history`.
+    /// Maps the idempotency key that the service sends to the provider. `charges` has the provider's charge for each
+    /// operation of `history`.
+    ///
+    /// A column that holds the key beats a template, whose fixed text may fit only the sampled charges, as `_attempt1` does.
     pub fn infer_provider_idempotency_key(
         &mut self,
         history: &PaymentHistorySample,
         charges: &[Option<&ObservedCharge>],
-    ) -> Option<String> {
+    ) {
+        let mut tables = self.proposal.payments.iter().chain(&self.proposal.records);
+        if tables.any(|table| table.basis_of("provider_key") == Some(Answered)) {
+            return;
+        }
         let pairs: Vec<(&SampledPaymentOperation, &str)> = history
             .operations
             .iter()
@@ -81,6 +91,13 @@ impl DiscoveredDatabase {
                 Some((operation, (*charge)?.provider_key.as_ref()?.as_str()))
             })
             .collect();
+        if let Some(column) = column_with_keys(history, &pairs) {
+            self.proposal.unmap_provider_key();
+            if let Some(payments) = &mut self.proposal.payments {
+                payments.set_field_mapping("provider_key", ColumnRoleSource::One(column), Proven);
+            }
+            return;
+        }
         let names = self.proposal.provider_key_placeholders();
         let examples: Vec<ProviderKeyExample<'_>> = pairs
             .iter()
@@ -92,11 +109,44 @@ impl DiscoveredDatabase {
                     .collect(),
             })
             .collect();
-        let template = find_idempotency_key_template(&names, &examples)?;
-        self.proposal
-            .set_provider_key_template(template.clone(), Proven);
-        Some(template)
+        if let Some(template) = find_idempotency_key_template(&names, &examples) {
+            self.proposal.set_provider_key_template(template, Proven);
+        }
     }
+}
+
+/// Returns the payments' column that has each charge's key, and that is filled before the call. A column with another
+/// role, such as the client's key, has its placeholder.
+fn column_with_keys(
+    history: &PaymentHistorySample,
+    pairs: &[(&SampledPaymentOperation, &str)],
+) -> Option<String> {
+    let payment = PaymentOperationRowKind::Payment;
+    let table = history.tables.get(&payment)?;
+    if pairs.is_empty() || history.inserts_payment_row_on_completion() {
+        return None;
+    }
+    let is_client_key = |name: &String| {
+        let mut operations = pairs.iter().map(|(operation, _)| operation);
+        table.own_key.as_ref() == Some(name)
+            || operations.any(|one| {
+                one.written(payment, name) == Some(&one.detail.record.id.key.as_str().into())
+            })
+    };
+    let column = table.columns.iter().find(|column| {
+        let name = &column.name;
+        let mut open = table.unfinished.iter();
+        column
+            .role
+            .as_deref()
+            .is_none_or(|role| role == "provider_key")
+            && !is_client_key(name)
+            && pairs
+                .iter()
+                .all(|(one, key)| one.written(payment, name) == Some(&(*key).into()))
+            && open.all(|row| !row::is_column_null(&row.values, name))
+    })?;
+    Some(column.name.clone())
 }
 
 fn placeholder_value<'a>(

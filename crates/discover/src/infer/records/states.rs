@@ -80,12 +80,21 @@ fn map_statuses(records: &mut ProposedTableMapping, status: &CatalogueColumn) {
 fn map_by_response(records: &mut ProposedTableMapping, table: &Table) {
     let all: Vec<&CatalogueColumn> = responses(records, table).collect();
     let optional = all.iter().find(|column| !column.required);
+    let code = records
+        .column("response_code")
+        .and_then(|name| table.column(name));
     let mut set = |role, condition| {
         records.set_field_mapping(role, ColumnRoleSource::Where(condition), Guess);
     };
     if let Some(CatalogueColumn { written, .. }) = optional {
         set("in_progress", format!("{written} IS NULL"));
         set("done", format!("{written} IS NOT NULL"));
+    } else if let Some(code) = code
+        && code.is_number()
+    {
+        // A required code holds a placeholder, such as 0 or 102, until there is a response.
+        set("in_progress", format!("{} < 200", code.written));
+        set("done", format!("{} >= 200", code.written));
     } else if !all.is_empty() {
         set("done", "true".to_owned());
     }

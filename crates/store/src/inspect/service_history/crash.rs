@@ -75,8 +75,15 @@ impl PgStore {
             && history.are_orders_created_at_finish()))
             && !schema.meets_mapping_condition("idempotency_keys.order_id");
         // Open payments show what a crash leaves, which outweighs the finished rows that were set back.
-        let open = unfinished.iter();
-        let open = open.filter(|one| one.part == PaymentOperationRowKind::Payment);
+        // Old records are usually purged, so a payment from before the oldest linked one shows nothing.
+        let linked = paid
+            .iter()
+            .filter(|one| one.rows.contains_key(&PaymentOperationRowKind::Record));
+        let kept_since = linked.map(|one| one.detail.record.created_at).min();
+        let open = unfinished.iter().filter(|one| {
+            one.part == PaymentOperationRowKind::Payment
+                && (one.has_record || Some(one.created_at) >= kept_since)
+        });
         let is_linked_early =
             open.clone().next().is_some() && open.clone().all(|one| one.has_record);
         let is_record_lost = !is_linked_early
