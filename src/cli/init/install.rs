@@ -92,8 +92,11 @@ impl Request<'_> {
                 Some(address) => address,
                 None => answers.prompt_user(WHICH_OWNER, SKIP, out)?,
             };
-            if parse_yes_or_no(&address) == Some(false) {
-                return None;
+            match parse_yes_or_no(&address) {
+                Some(false) => return None,
+                // It would be taken for the name of a database on this machine.
+                Some(true) => continue,
+                None => {}
             }
             match Box::pin(self.connect(&address, settings)).await {
                 Ok(owner) => return Some(owner),
