@@ -10,7 +10,7 @@ use pgconnect::EnvVarReader;
 
 /// The message that says how to get a build with the demo.
 const DEMO_MISSING_MESSAGE: &str = "This is a production build of unstuck, which does not include the demo. Install the package \
- unstuck-demo, or run `cargo run --release -- demo` in the source tree.";
+ unstuck-demo, or run `cargo run -- demo` in the source tree.";
 
 /// Reports that this build has no demo.
 pub fn run(

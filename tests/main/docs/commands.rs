@@ -23,7 +23,7 @@ fn command_lines(page: &str) -> Vec<String> {
                     .next()
                     .unwrap_or(line)
                     .trim()
-                    .replace("cargo run --release --", "unstuck"),
+                    .replace("cargo run --", "unstuck"),
             );
         }
     }
@@ -102,7 +102,7 @@ fn every_command_option_and_incident_the_pages_name_exists() {
 #[test]
 fn the_readme_keeps_to_the_two_commands_and_the_exit_codes_are_reported() {
     let readme = page("README.md");
-    for line in ["cargo run --release -- demo", "cargo test"] {
+    for line in ["cargo run -- demo", "cargo test"] {
         assert!(
             readme.lines().any(|l| l == line),
             "README.md has a line {line:?} to copy"
