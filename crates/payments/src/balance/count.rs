@@ -11,7 +11,7 @@ use super::relation::{
     relate_to_order, time_span,
 };
 use super::repeat::may_be_renewal;
-use super::{Entry, PaymentsPerOrder, Purchase, Role, RowReading};
+use super::{Entry, PaymentsPerOrder, Purchase, Role, Row, RowReading};
 use crate::ids::RecordId;
 use crate::money::Money;
 use crate::record::PaymentRowState;
@@ -224,6 +224,16 @@ impl Count {
                 "whose each charge is. Several payments in our database have the same id",
             );
         }
+        if relation.charged.is_twice()
+            && purchase.terms.payments_per_order == PaymentsPerOrder::Several
+            && kept
+                .iter()
+                .any(|entry| names_other_operation(purchase, entry))
+        {
+            relation.charged = Charged::Unclear(
+                "whose each charge is. One payment stores a charge that was made for another",
+            );
+        }
         if relation.charged.is_twice() && purchase.is_unknown_to_database() {
             relation.charged = Charged::Unclear(
                 "whose each charge is. Our database does not have the order that they name",
@@ -266,4 +276,17 @@ impl Count {
 fn may_include_foreign_charge(purchase: &Purchase, kept: &[&Entry]) -> bool {
     purchase.rows.iter().any(|row| row.books.is_id_shared)
         && kept.iter().any(|entry| !entry.is_stored())
+}
+
+/// Whether a charge carries the id or key of another operation than that of the row which stores it.
+fn names_other_operation(purchase: &Purchase, entry: &Entry) -> bool {
+    let (Some(own), charge) = (purchase.row(entry.row), &entry.charge) else {
+        return false;
+    };
+    let is_named = |row: &&Row| {
+        (row.payment.is_some() && row.payment == charge.reference)
+            || (row.provider_key.is_some() && row.provider_key == charge.provider_key)
+    };
+    let mut named = purchase.rows.iter().filter(is_named);
+    named.any(|row| row.operation != own.operation)
 }

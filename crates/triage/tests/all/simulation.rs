@@ -191,6 +191,14 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
     );
 }
 
+/// In these histories an order may be paid several times, and one payment stores the charge of another.
+#[test]
+fn a_charge_that_the_wrong_payment_stores_leads_to_no_refund() {
+    for seed in [42_613, 68_046, 90_834] {
+        assert_eq!(Judged::new(seed, None).wrongs(), [""; 0], "{seed}");
+    }
+}
+
 #[test]
 fn each_fault_put_back_on_purpose_is_found() {
     let shows = |fault, seed| !Judged::new(seed, Some(fault)).wrongs().is_empty();
