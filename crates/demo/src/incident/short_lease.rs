@@ -43,7 +43,7 @@ pub(super) static INCIDENT: Incident = Incident {
         ..IncidentServiceConfig::BUG_FREE_SERVICE
     },
     tell: |stage| simulate_too_short_lease(stage).boxed(),
-    fix: None,
+    fix: Some(|stage, _| fix(stage).boxed()),
 };
 
 async fn simulate_too_short_lease(
@@ -88,4 +88,12 @@ async fn simulate_too_short_lease(
             .map(ScriptedPurchase::to_affected_payment)
             .collect(),
     })
+}
+
+/// Until then every payment violates rule I7, so no report could stay closed.
+async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
+    stage.service.lock().await.roll_back().await?;
+    stage
+        .log_service_event("config", "the lease is 10 s again", "platform-team")
+        .await
 }
