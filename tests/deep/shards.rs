@@ -139,6 +139,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
                 query.bind(vec![if nth == 0 { "acme" } else { "k-102" }])
             }
             "TEXT[]" if is("get_paid_checksums") => query.bind(vec!["2000-01-01T00:00:00Z"]),
+            "TEXT[]" if is("get_payment_operations") => query.bind(vec!["P-102"]),
             "TEXT[]" => query.bind(vec!["pay:acme:k-102"]),
             "TIMESTAMPTZ" if is("get_key_owners") => query.bind(now),
             "TIMESTAMPTZ" => query.bind(times.next()),

@@ -11,6 +11,7 @@ use std::time::Duration;
 use demo::cluster::{Cluster, PostgresServerSource};
 use demo::world::{DemoEnvironment, DemoEnvironmentOptions};
 use engine::service_store::ServiceStore;
+use engine::watch::rule_checker::{RuleChecker, RunKind};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use monitor::alarm::{self, AlarmThresholds, Level};
@@ -351,7 +352,10 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
     // The first connection to a server that has just been promoted may be lost.
     assert_eq!(until(&store, |_| true).await.warnings, []);
     set("+2h");
-    let ahead = store.poll().await.unwrap().warnings.remove(0).what;
+    let checker = RuleChecker::default();
+    let mut ahead = store.poll().await.unwrap();
+    Box::pin(checker.run(&store, &ahead, RunKind::Console)).await;
+    let ahead = ahead.warnings.remove(0).what;
     assert!(
         ahead.contains("the database's clock jumped") && ahead.contains("ahead"),
         "{ahead}"
@@ -360,7 +364,9 @@ async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
     demo::sql::execute_script(&mut server, include_str!("../fixtures/violations/i01.sql"))
         .await
         .unwrap();
-    let back = store.poll().await.unwrap();
+    let mut back = store.poll().await.unwrap();
+    Box::pin(checker.run(&store, &back, RunKind::Console)).await;
+    checker.add_to_snapshot(&store, &mut back);
     assert!(
         back.warnings[0].what.ends_with("back."),
         "{:?}",
