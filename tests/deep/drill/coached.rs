@@ -55,7 +55,8 @@ fn go_through_dialog(pty: &mut Pty, screen: &str) {
         if let Some(key) = captured(r"Next +Press (\w+)", screen) {
             press_named(pty, &key);
         }
-    } else if screen.contains("None of these payments") {
+    } else if screen.contains("None of these payments") || screen.contains("The reason has") {
+        // On a busy machine a command may be typed twice, and then lands in the field for the reason.
         pty.press(Key::Escape);
     } else if footer.contains("Enter ") {
         pty.press(Key::Enter);
