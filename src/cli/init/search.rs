@@ -95,6 +95,15 @@ pub async fn complete(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<
     if !lookups.find_the_charges() {
         let unchanged = draft.merged_config_text()?.text;
         for column in REFERENCES {
+            // A link that the values have proven finds all charges of an order, and the reference may find only one.
+            if draft
+                .found
+                .links
+                .link_for_id_kind(column.linked_id_kind())
+                .is_some()
+            {
+                continue;
+            }
             let variant = with_reference(draft, column);
             if variant.merged_config_text().is_ok_and(|own| own.text != unchanged)
                 && let Ok(trial) = Box::pin(Lookups::try_draft(&variant, out)).await
