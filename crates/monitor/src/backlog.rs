@@ -84,7 +84,7 @@ pub fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) 
 }
 
 /// Returns the unpaid rows that a step can end, unless the shop leaves such rows open anyway. Only the rows of the
-/// incident are looked up, so an oldest row without a step shows that it does.
+/// incident are looked up. So if the oldest row has no step, the shop left rows open before the incident too.
 pub fn left_open_by_incident<'r>(
     unpaid: &[&'r Record],
     step_of: impl Fn(&Record) -> Option<NextStep>,

@@ -315,6 +315,7 @@ pub struct OpenDay {
     pub(crate) count: u64,
     /// The sum of the hashes of their ids.
     pub(crate) ids: i64,
-    /// The newest transaction that wrote one of them. A view has none, and an UPDATE by hand may skip its `updated_at`.
+    /// The newest transaction that wrote one of them. It is `None` for a view and on Citus. `updated_at` cannot take
+    /// its place, because an UPDATE by hand may leave that alone.
     pub(crate) last_write: Option<i64>,
 }

@@ -90,7 +90,7 @@ async fn simulate_too_short_lease(
     })
 }
 
-/// Until then every payment violates rule I7, so no report could stay closed.
+/// Restores the lease. While it is short, every new payment violates rule I7, so no report could stay closed.
 async fn fix(stage: &IncidentHarness) -> Result<(), LabError> {
     stage.service.lock().await.roll_back().await?;
     stage
