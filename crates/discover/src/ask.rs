@@ -120,24 +120,16 @@ impl Answers {
 
     /// Keeps the open tables that nobody has mapped or declined. A file gets no new ones.
     pub fn settle_open_tables(&self, found: &mut DiscoveredDatabase) {
-        let mut open = std::mem::take(&mut found.proposal.open_tables);
-        if let Some(listed) = self.open_tables_in_file(found) {
-            open = listed;
-        }
-        let mut taken = found.tables_with_another_part();
-        taken.extend(
-            found
-                .proposal
-                .records
-                .iter()
-                .map(|records| records.from.clone()),
-        );
+        let drafted = std::mem::take(&mut found.proposal.open_tables);
+        let mut open = self.open_tables_in_file().unwrap_or(drafted);
+        let records = found.proposal.written_records();
+        open.retain(|table| records.is_none_or(|records| records.from != table.name));
         let is_answered = |relation: Relation| {
             let table = format!("{}.from", relation.as_str());
             let is_chosen = self.reopened().contains(&table);
             is_chosen || self.declined.contains(&table)
         };
-        open.retain(|table| !taken.contains(&table.name) && !is_answered(table.relation));
+        open.retain(|table| !is_answered(table.relation));
         open.dedup_by(|table, other| table.name == other.name);
         found.proposal.open_tables = open;
     }

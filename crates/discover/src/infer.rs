@@ -10,13 +10,12 @@ pub(crate) mod field;
 pub(crate) mod finish;
 pub(crate) mod hidden_rows;
 pub(crate) mod links;
-
 pub(crate) mod orders;
 pub(crate) mod outbox;
 pub(crate) mod payments;
 pub(crate) mod proposal;
 pub(crate) mod records;
-
+pub(crate) mod unmapped;
 pub(crate) mod zone;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -14,7 +14,7 @@ use crate::infer::payments::offers::{self, Offer, OfferedRole};
 use crate::infer::payments::table::{self, Choice};
 use crate::infer::payments::{Payments, columns, history::History, ids, marks, pairs, status};
 use crate::infer::{
-    ChargeComparison, DiscoveredDatabase, buyer, links, orders, outbox, records, zone,
+    ChargeComparison, DiscoveredDatabase, buyer, links, orders, outbox, records, unmapped, zone,
 };
 use crate::sample::reader::Reader;
 
@@ -99,6 +99,9 @@ impl<'s> DatabaseInspector<'s> {
         Box::pin(self.find_records(payments.as_mut(), answers, &mut found)).await;
         self.payments.clone_from(&payments);
         if let Some(payments) = payments {
+            let find = |sample: &_| unmapped::find(sample, &payments, &found);
+            let open = self.reader.infer(find).await;
+            found.proposal.open_tables.extend(open);
             found.add_payments(payments, &self.reader.sample, answers);
         }
         answers.settle_open_tables(&mut found);

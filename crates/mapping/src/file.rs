@@ -34,10 +34,11 @@ pub struct MappingSection {
     /// `payments.order_id` and `orders.paid` withhold only the findings that depend on that part.
     #[serde(default)]
     undecided: Vec<UndecidedPart>,
-    /// Tables that may hold your idempotency records or your orders, and that `unstuck init` could not map. Alarms are
-    /// raised, but nothing is reported as OK until you map each table or remove it from this list.
+    /// The tables that may hold a relation, such as `orders` or `refunds`, and that `unstuck init` could not map. Alarms
+    /// are raised, but nothing is reported as OK until you map each relation or remove it here.
     #[serde(default)]
-    undecided_tables: Vec<String>,
+    #[schemars(with = "BTreeMap<String, Vec<String>>")]
+    undecided_tables: BTreeMap<Relation, Vec<String>>,
     /// Tables that a resume need not write. Listing a table ends the warning that your service writes it when it
     /// finishes a payment, or that it looks like an unmapped store of idempotency keys. `SCHEMA.*` names all tables of
     /// a schema.

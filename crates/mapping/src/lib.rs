@@ -66,8 +66,8 @@ pub struct Mapping {
     pub not_confirmed: Vec<String>,
     /// The parts that the provider's charges speak against, and that nobody has decided.
     pub undecided: BTreeSet<UndecidedPart>,
-    /// The tables that may hold idempotency records or orders, and that nobody has mapped or declined.
-    pub undecided_tables: Vec<String>,
+    /// The tables that `init` could not map, by the relation that they may hold.
+    pub(crate) undecided_tables: BTreeMap<Relation, Vec<String>>,
     /// The tables to ignore, because they look like idempotency key tables but have nothing to do with payments.
     pub ignored_tables: Vec<String>,
     /// The columns, as `TABLE.COLUMN`, in which a resume may differ from the service.
@@ -240,6 +240,14 @@ impl Relation {
     pub fn as_str(self) -> &'static str {
         self.into()
     }
+
+    /// Returns the name as a sentence has it.
+    pub fn in_words(self) -> String {
+        if self == Self::IdempotencyKeys {
+            return "idempotency records".to_owned();
+        }
+        self.as_str().replace('_', " ")
+    }
 }
 
 /// The value of `from` which says that the payments table also holds the idempotency keys.
@@ -365,20 +373,27 @@ impl Mapping {
         ))
     }
 
-    /// Warns about each table of `undecided_tables` that is not mapped. Its rows may be stuck, and no signal counts them.
-    pub fn undecided_table_warnings(&self) -> impl Iterator<Item = DataWarning> {
+    /// Returns the entries of `undecided_tables` that the mapping has not settled since.
+    pub fn undecided_tables(&self) -> impl Iterator<Item = (Relation, &str)> {
         let bare = |name: &str| name.trim_start_matches("public.").replace('"', "");
-        let is_mapped = move |name: &str| {
-            self.tables
-                .values()
-                .any(|table| bare(&table.from) == bare(name))
-        };
-        let open = self
-            .undecided_tables
-            .iter()
-            .filter(move |name| !is_mapped(name));
-        open.map(|name| DataWarning {
-            what: format!("Whether {name} holds idempotency records or orders is NOT KNOWN."),
+        let mut open = Vec::new();
+        for (relation, names) in &self.undecided_tables {
+            let is_settled = |name: &str| {
+                self.tables.get(relation).is_some_and(|mapped| {
+                    // A service may keep records in several tables.
+                    *relation != Relation::IdempotencyKeys || bare(&mapped.from) == bare(name)
+                })
+            };
+            let names = names.iter().filter(|name| !is_settled(name));
+            open.extend(names.map(|name| (*relation, name.as_str())));
+        }
+        open.into_iter()
+    }
+
+    /// Warns about each undecided table. Its rows may show a problem, and no signal counts them.
+    pub fn undecided_table_warnings(&self) -> impl Iterator<Item = DataWarning> {
+        self.undecided_tables().map(|(relation, name)| DataWarning {
+            what: format!("Whether {name} holds {} is NOT KNOWN.", relation.in_words()),
             next: format!(
                 "Run unstuck init to map or decline it, or take it out of undecided_tables in {}.",
                 self.file

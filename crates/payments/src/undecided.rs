@@ -100,3 +100,11 @@ impl GuessedLink {
         }
     }
 }
+
+/// What a table of `undecided_tables` may hold that a ticket would have to read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UnmappedRows {
+    Orders,
+    Refunds,
+}

@@ -1,7 +1,7 @@
 //! What the words inside a name are about. No line of a mapping is drafted from them.
 //!
-//! They rule things out, such as a field with personal data, and they choose between the values of a `[finish]`, which
-//! the rehearsal then tests.
+//! They rule things out, such as a field with personal data, and they leave a table undecided. They also choose between
+//! the values of a `[finish]`, which the rehearsal then tests.
 
 use crate::{MappedPaymentState, conventional_state};
 
@@ -20,6 +20,7 @@ pub enum Topic {
     Finished,
     Id,
     Key,
+    Lock,
     Log,
     Order,
     Payment,
@@ -30,6 +31,7 @@ pub enum Topic {
     Status,
     Type,
     Updated,
+    Webhook,
 }
 
 impl Topic {
@@ -52,6 +54,7 @@ impl Topic {
             Self::Finished => "processed completed finished done handled",
             Self::Id => "id uuid ref reference",
             Self::Key => "key token idempotency secret",
+            Self::Lock => "lock locked lease",
             Self::Log => "log event webhook notification outbox inbox history audit",
             Self::Order => "order booking reservation invoice cart basket checkout",
             Self::Payment => "payment pay charge intent transaction attempt",
@@ -64,6 +67,7 @@ impl Topic {
             Self::Status => "status state",
             Self::Type => "type kind topic",
             Self::Updated => "updated modified changed",
+            Self::Webhook => "webhook notification",
         }
     }
 }

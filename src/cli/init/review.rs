@@ -140,7 +140,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
     }
 
     /// Asks once about each status without a state, what marks a payment as paid if nothing does, and the tables that
-    /// may hold orders or records.
+    /// are undecided.
     async fn ask_what_is_open(
         &mut self,
         shown: &Comparison,
@@ -162,18 +162,13 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         {
             Box::pin(self.dialog(Some(shown), answers, out).correct(Line::Status)).await?;
         }
-        for relation in [Relation::Orders, Relation::IdempotencyKeys] {
-            let mut open = self.draft.found.proposal.open_tables.iter();
-            if !open.any(|table| table.relation == relation)
-                || !self.asked.insert(relation.as_str().to_owned())
-            {
-                continue;
-            }
-            let mut dialog = self.dialog(Some(shown), answers, out);
-            if relation == Relation::Orders {
-                Box::pin(dialog.choose_orders(SKIP)).await?;
-            } else {
-                Box::pin(dialog.choose_records()).await?;
+        let open = self.draft.found.proposal.open_tables.iter();
+        let relations: BTreeSet<Relation> = open.map(|table| table.relation).collect();
+        // The choice of the orders comes first, because the records may be linked through them.
+        for relation in relations.into_iter().rev() {
+            if self.asked.insert(relation.as_str().to_owned()) {
+                let mut dialog = self.dialog(Some(shown), answers, out);
+                Box::pin(dialog.settle_open_tables(relation)).await?;
             }
         }
         Ok(())

@@ -163,11 +163,7 @@ fn describe(found: &DiscoveredDatabase, adapter: Option<&Adapter>) -> Document {
         page.add_item("  ", sentence.as_str());
     }
     for table in &found.proposal.open_tables {
-        let content = if table.relation == mapping::Relation::Orders {
-            "orders"
-        } else {
-            "idempotency records"
-        };
+        let content = table.relation.in_words();
         page.add_item(
             "  ",
             format!(

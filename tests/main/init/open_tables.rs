@@ -1,8 +1,8 @@
-//! A table that may hold idempotency records or orders is mapped if values prove it, and is never dropped silently.
+//! A table that could show a problem is mapped if values prove it, and is never dropped silently.
 
 use super::conversation::{REVIEW, converse};
 use super::recovery::{assert_has_lines, configuration, init};
-use super::shapes::{ORDERS, Shop};
+use super::shapes::{ORDERS, Shop, charge};
 
 /// Every payment is paid, and no other charge exists.
 async fn healthy(tables: &str) -> Shop {
@@ -24,7 +24,10 @@ async fn records_without_a_link_keep_check_from_ok_until_they_are_declined() {
         "{ran:?}"
     );
     assert_eq!(init(&shop.place), text);
-    shop.edit("undecided_tables = [\"public.calls\"]", "");
+    shop.edit(
+        "undecided_tables = { idempotency_keys = [\"public.calls\"] }",
+        "",
+    );
     assert!(!init(&shop.place).contains("undecided_tables"));
     let ran = shop.place.run(&["check"]);
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -33,7 +36,10 @@ async fn records_without_a_link_keep_check_from_ok_until_they_are_declined() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_incident_raises_its_alarm_beside_an_undecided_table() {
     let shop = Shop::start(UPLOADS).await;
-    assert_has_lines(&init(&shop.place), "undecided_tables = [\"public.calls\"]");
+    assert_has_lines(
+        &init(&shop.place),
+        "undecided_tables = { idempotency_keys = [\"public.calls\"] }",
+    );
     let ran = shop.place.run(&["check"]);
     assert_eq!(ran.code, 2, "{ran:?}");
 }
@@ -83,8 +89,69 @@ async fn an_offer_that_was_made_long_ago_is_no_proven_order() {
         ALTER TABLE payments ADD lesson_id int REFERENCES lessons; UPDATE payments SET lesson_id = 500 + id";
     let shop = healthy(offers).await;
     let text = init(&shop.place);
-    assert_has_lines(&text, "undecided_tables = [\"public.lessons\"]");
+    assert_has_lines(
+        &text,
+        "undecided_tables = { orders = [\"public.lessons\"] }",
+    );
     assert!(!text.contains("\norder_id ="), "{text}");
+    let ticket = shop
+        .place
+        .run(&["triage", "pi_S1", "--lookup", "--json"])
+        .json();
+    assert_eq!(
+        [&ticket["verdict"], &ticket["next"]],
+        ["charged_once", "hand_over"],
+        "{ticket}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refunds_that_are_not_mapped_keep_check_from_ok_until_they_are_declined() {
+    let table = "CREATE TABLE refunds (id int PRIMARY KEY, payment_id int REFERENCES payments, status text);
+        INSERT INTO refunds VALUES (1, 1, 'failed')";
+    let negative_row =
+        "INSERT INTO payments SELECT 9, status, -5, currency, 're_S2', created_at, updated_at
+        FROM payments WHERE id = 2";
+    for (books, name) in [(table, "refunds"), (negative_row, "payments")] {
+        let shop = healthy(books).await;
+        let mut charges: Vec<_> = (1..=7).map(charge).collect();
+        charges[0]["latest_charge"]["amount_refunded"] = 500.into();
+        shop.stripe.set_objects(charges);
+        let listed = format!("undecided_tables = {{ refunds = [\"public.{name}\"] }}");
+        assert_has_lines(&init(&shop.place), &listed);
+        assert_eq!(shop.place.run(&["check"]).code, 3);
+        for (id, next) in [("pi_S1", "hand_over"), ("pi_S3", "tell_customer")] {
+            let ticket = shop.place.run(&["triage", id, "--lookup", "--json"]).json();
+            assert_eq!(ticket["next"], next, "{ticket}");
+        }
+        converse(&shop.place, &[(REVIEW, ""), ("Go without them", "yes")]);
+        let ran = shop.place.run(&["check"]);
+        assert_eq!(ran.code, 0, "{ran:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lock_in_the_row_of_an_order_is_not_dropped_silently() {
+    let lock = "ALTER TABLE orders ADD payment_lock_taken_at timestamptz;
+        UPDATE orders SET payment_lock_taken_at = created_at WHERE id = 507";
+    let shop = Shop::start(&format!("{ORDERS}; {lock}")).await;
+    assert_has_lines(
+        &init(&shop.place),
+        "undecided_tables = { idempotency_keys = [\"public.orders\"] }",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stored_events_are_undecided_only_where_no_provider_can_be_asked() {
+    let events = "CREATE TABLE psp_notifications AS SELECT id, stripe_id AS charge FROM payments";
+    let shop = healthy(events).await;
+    assert!(!init(&shop.place).contains("undecided_tables"));
+    std::fs::remove_file(shop.place.path().join("unstuck.toml")).unwrap();
+    assert_has_lines(
+        &init(&shop.place),
+        "undecided_tables = { webhook_events = [\"public.psp_notifications\"] }",
+    );
+    assert_eq!(shop.place.run(&["check"]).code, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

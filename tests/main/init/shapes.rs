@@ -34,7 +34,7 @@ pub(super) struct Shop {
     pub place: Place,
 }
 
-fn charge(number: i64) -> Value {
+pub(super) fn charge(number: i64) -> Value {
     let status = if number == 8 {
         "requires_payment_method"
     } else {

@@ -124,6 +124,18 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     );
 }
 
+#[test]
+fn a_reference_does_not_replace_another_link_of_its_id() {
+    let config = "[providers.paystack]\nbase_url = 'http://127.0.0.1:1'\n\
+        links = { order = 'metadata.order_id' }\nreference = 'order'";
+    let ran = Place::new().file("unstuck.toml", config).run(&["check"]);
+    let output = format!("{}{}", ran.output, ran.complained);
+    assert!(
+        output.contains("remove one of the two") && output.contains("unstuck.toml:4"),
+        "{ran:?}"
+    );
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_links_and_headers_are_refused_with_their_line() {
     let shop = Shop::open().await;

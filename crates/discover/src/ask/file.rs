@@ -4,11 +4,9 @@ use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER, Relation, Relatio
 use rehearsal::footprint::table::names_table;
 
 use super::Answers;
-use crate::DiscoveredDatabase;
 use crate::infer::basis::Basis;
 use crate::infer::field::ParentTable;
 use crate::infer::proposal::{IDEMPOTENCY_KEY_SQL_FIELD, OpenTable, ProposedTableMapping};
-use crate::infer::records;
 use crate::sample::Sample;
 use crate::sample::catalogue::{CatalogueForeignKey, Table};
 
@@ -139,28 +137,12 @@ impl Answers {
         }
     }
 
-    pub(super) fn open_tables_in_file(&self, found: &DiscoveredDatabase) -> Option<Vec<OpenTable>> {
-        let payments = found.mapped_payments_table().map(|(table, _)| table);
-        let open = self.file.as_ref()?.undecided_tables.iter().map(|name| {
-            let table = found
-                .tables
-                .iter()
-                .find(|table| names_table(name, &table.written));
-            let is_parent = table.zip(payments).is_some_and(|(table, payments)| {
-                let has_money = table
-                    .number_columns()
-                    .any(|column| vocabulary::TOTAL.has(&column.name));
-                !records::holds_requests(table) && (payments.refers_to(table) || has_money)
-            });
-            OpenTable {
-                name: name.clone(),
-                relation: if is_parent {
-                    Relation::Orders
-                } else {
-                    Relation::IdempotencyKeys
-                },
-                evidence: "the file lists it as undecided".to_owned(),
-            }
+    pub(super) fn open_tables_in_file(&self) -> Option<Vec<OpenTable>> {
+        let listed = self.file.as_ref()?.undecided_tables();
+        let open = listed.map(|(relation, name)| OpenTable {
+            name: name.to_owned(),
+            relation,
+            evidence: "the file lists it as undecided".to_owned(),
         });
         Some(open.collect())
     }

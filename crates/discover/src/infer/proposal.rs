@@ -86,13 +86,23 @@ pub struct ProposedDatabaseMapping {
     pub(crate) reopened: BTreeSet<String>,
 }
 
-/// A table that may hold the orders or the idempotency records, and that is neither mapped nor declined.
+/// A table that may hold a relation, and that is neither mapped nor declined.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenTable {
     /// The schema and the name, quoted for SQL.
     pub name: String,
     pub relation: Relation,
     pub evidence: String,
+}
+
+impl OpenTable {
+    pub(crate) fn new(table: &Table, relation: Relation, evidence: impl Into<String>) -> Self {
+        Self {
+            name: table.written.clone(),
+            relation,
+            evidence: evidence.into(),
+        }
+    }
 }
 
 impl ProposedDatabaseMapping {

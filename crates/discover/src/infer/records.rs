@@ -193,11 +193,8 @@ impl Records {
             "no value ties one to each payment".to_owned(),
             Link::describe,
         );
-        OpenTable {
-            name: self.table.written.clone(),
-            relation: Relation::IdempotencyKeys,
-            evidence: format!("{} recent rows, {link}", self.rows),
-        }
+        let evidence = format!("{} recent rows, {link}", self.rows);
+        OpenTable::new(&self.table, Relation::IdempotencyKeys, evidence)
     }
 }
 

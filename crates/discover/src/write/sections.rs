@@ -1,13 +1,15 @@
 //! Writes the proposed tables. A file that has a mapping gets only a person's answers and what follows from them.
 
-use toml_edit::{Array, Item, Table, TableLike, value};
+use std::collections::BTreeMap;
+
+use toml_edit::{Array, InlineTable, Item, Table, TableLike, value};
 
 use super::{
     ProposedConfigSections, append_comments, commented, get_or_create_section, is_same_table,
     table_mapping_to_toml, table_mappings_to_write,
 };
 use crate::ask::file::SHOWN_BY_CHARGES;
-use crate::{Basis, ProposedTableMapping};
+use crate::{Basis, OpenTable, ProposedTableMapping};
 
 pub(super) struct Sections<'a> {
     addition: &'a ProposedConfigSections<'a>,
@@ -56,13 +58,8 @@ impl<'a> Sections<'a> {
                 sections.add_answers(section, name, relation, &proposed);
             }
         }
-        let open = addition
-            .mapping
-            .open_tables
-            .iter()
-            .map(|table| table.name.clone());
         set_list(schema, "not_confirmed", &sections.not_confirmed);
-        set_list(schema, "undecided_tables", &open.collect::<Vec<_>>());
+        set_open_tables(schema, &addition.mapping.open_tables);
         sections.takes_links &= sections.has_same_tables;
         Ok(sections)
     }
@@ -167,6 +164,22 @@ fn set_list(schema: &mut Table, key: &str, list: &[String]) {
         schema.remove(key);
     } else {
         schema.insert(key, value(list.iter().collect::<Array>()));
+    }
+}
+
+fn set_open_tables(schema: &mut Table, open: &[OpenTable]) {
+    let mut by_relation: BTreeMap<&str, Array> = BTreeMap::new();
+    for table in open {
+        let names = by_relation.entry(table.relation.as_str()).or_default();
+        names.push(&table.name);
+    }
+    if by_relation.is_empty() {
+        schema.remove("undecided_tables");
+    } else {
+        schema.insert(
+            "undecided_tables",
+            value(InlineTable::from_iter(by_relation)),
+        );
     }
 }
 

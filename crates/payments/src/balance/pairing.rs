@@ -2,9 +2,10 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use super::limits::MAX_PROVIDER_CLOCK_SKEW;
+use super::limits::{MAX_GAP_BETWEEN_ATTEMPTS, MAX_PROVIDER_CLOCK_SKEW};
 use super::owner::Owners;
-use super::{Entry, Owner, Purchase, Role, Row, RowReading, Tie};
+use super::relation::{have_different_amounts, time_span};
+use super::{Entry, Owner, PaymentsPerOrder, Purchase, Role, Row, RowReading, Tie};
 use crate::evidence::ObservedCharge;
 use crate::record::PaymentRowState;
 
@@ -29,7 +30,7 @@ pub(super) fn pair_charges_with_rows(purchase: &Purchase) -> Vec<Entry> {
         });
     }
     pair_paid_rows_without_id(&purchase.rows, &mut entries);
-    pair_last_row_with_last_charge(&purchase.rows, &mut entries);
+    pair_last_row_with_last_charge(purchase, &mut entries);
     entries
 }
 
@@ -102,22 +103,39 @@ fn fits(row: &Row, charge: &ObservedCharge) -> bool {
 }
 
 /// Pairs the only row without a charge with the only charge without a row, unless the charge is older.
-fn pair_last_row_with_last_charge(rows: &[Row], entries: &mut [Entry]) {
+fn pair_last_row_with_last_charge(purchase: &Purchase, entries: &mut [Entry]) {
     let taken: HashSet<usize> = entries.iter().filter_map(|entry| entry.row).collect();
-    let free = rows.iter().enumerate().filter(|(index, row)| {
+    let free = purchase.rows.iter().enumerate().filter(|(index, row)| {
         row.provider_ref.is_none() && row.reading == RowReading::Read && !taken.contains(index)
     });
     let Some((index, row)) = only(free) else {
         return;
     };
-    let counted = entries.iter_mut().filter(|entry| entry.is_counted());
+    let counted = entries.iter().filter(|entry| entry.is_counted());
     let Some(entry) = only(counted.filter(|entry| entry.row.is_none())) else {
         return;
     };
+    // Where each row is a purchase of its own, the pair would hide that the charge may repeat another row's.
+    if purchase.terms.payments_per_order == PaymentsPerOrder::Several && has_twin(entry, entries) {
+        return;
+    }
     let times = row.created_at.zip(entry.charge.made_at());
-    if times.is_none_or(|(created, made)| MAX_PROVIDER_CLOCK_SKEW.before(created) <= made) {
+    let position = entry.index;
+    if times.is_none_or(|(created, made)| MAX_PROVIDER_CLOCK_SKEW.before(created) <= made)
+        && let Some(entry) = entries.get_mut(position)
+    {
         entry.row = Some(index);
     }
+}
+
+/// Whether another charge of the purchase has kept the same amount, within the time of one purchase's attempts.
+fn has_twin(entry: &Entry, entries: &[Entry]) -> bool {
+    let others = entries.iter().filter(|other| other.index != entry.index);
+    let mut kept = others.filter(|other| other.is_counted() && other.charge.holds_money());
+    kept.any(|other| {
+        let pair = [entry, other];
+        !have_different_amounts(&pair) && time_span(&pair) < MAX_GAP_BETWEEN_ATTEMPTS
+    })
 }
 
 fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {

@@ -131,7 +131,7 @@ impl ObservedCharge {
     }
 
     /// Returns what was refunded or is being refunded, in minor units. A refund without an amount is a whole one.
-    pub(crate) fn refunded_or_refunding_minor(&self) -> i64 {
+    pub fn refunded_or_refunding_minor(&self) -> i64 {
         let has_refund = matches!(
             self.class,
             ChargeStatusClass::Reversed | ChargeStatusClass::Refunding

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::ObservedCharge;
 use crate::finding::{FindingAcknowledgementKey, FindingKind, MoneyRule};
 use crate::ids::ProviderRef;
-use crate::undecided::{GuessedLink, UndecidedPart};
+use crate::undecided::{GuessedLink, UndecidedPart, UnmappedRows};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -23,6 +23,8 @@ pub struct Decisions {
     pub undecided: BTreeSet<UndecidedPart>,
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub guessed: BTreeSet<GuessedLink>,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unmapped: BTreeSet<UnmappedRows>,
 }
 
 /// A charge to keep, as it is stored.
@@ -84,6 +86,7 @@ impl Decisions {
         self.are_incomplete |= other.are_incomplete;
         self.undecided.extend(other.undecided);
         self.guessed.extend(other.guessed);
+        self.unmapped.extend(other.unmapped);
     }
 
     /// Returns the decisions that name one of some payments or charges.
@@ -108,6 +111,7 @@ impl Decisions {
             are_incomplete: self.are_incomplete,
             undecided: self.undecided.clone(),
             guessed: self.guessed.clone(),
+            unmapped: self.unmapped.clone(),
         }
     }
 

@@ -194,6 +194,19 @@ fn a_deposit_and_its_balance_go_to_a_person() {
 }
 
 #[test]
+fn a_repeated_instalment_is_not_taken_for_the_next_one() {
+    let charged = |cents| {
+        let rows = [row(1, Paid, 25_000), row(2, Unfinished, cents)];
+        let charges = [charge(1, Succeeded, 25_000), extra(3, Succeeded, cents)];
+        let mut instalments = purchase(&rows, &charges);
+        instalments.terms = Terms::mapped(PaymentsPerOrder::Several);
+        instalments.judge(Some(sample_now())).charged
+    };
+    assert!(matches!(charged(25_000), Charged::Unclear(_)));
+    assert!(matches!(charged(10_000), Charged::Separately(_)));
+}
+
+#[test]
 fn no_refund_is_named_while_it_could_pay_twice() {
     let rows = [row(1, Paid, 900), row(2, Paid, 900)];
     let obstacle = |rows: &[Row], first: ObservedCharge, second| {

@@ -18,7 +18,7 @@ use guard::plan::hash_plan_parts;
 use payments::ids::{OrderId, PaymentId, ProviderRef};
 use payments::record::{Choice, ChoiceReach, Decisions, StoredPurchases};
 use payments::time::Instant;
-use payments::undecided::GuessedLink;
+use payments::undecided::{GuessedLink, UnmappedRows};
 use reconcile::OpenItems;
 
 const SUBJECT: &str = "keep";
@@ -90,6 +90,13 @@ impl PgStore {
             decisions.guessed = roles
                 .filter_map(|role| GuessedLink::of_role(role))
                 .collect();
+            for (relation, _) in mapping.undecided_tables() {
+                if relation == mapping::Relation::Orders {
+                    decisions.unmapped.insert(UnmappedRows::Orders);
+                } else if relation == mapping::Relation::Refunds {
+                    decisions.unmapped.insert(UnmappedRows::Refunds);
+                }
+            }
         }
         let Some(directory) = self
             .options

@@ -310,7 +310,7 @@ fn note_sentence(note: ChargedOnceNote) -> &'static str {
             "The other statement line is an authorisation hold that was never captured."
         }
         ChargedOnceNote::DeclinedBefore => "An earlier attempt was declined.",
-        ChargedOnceNote::Refunded => "Another charge was made and then refunded.",
+        ChargedOnceNote::Refunded => "Money has gone back to the customer, or is on its way.",
         ChargedOnceNote::EventAppliedTwice => {
             "Our database applied one provider event more than once. The customer paid once."
         }

@@ -234,7 +234,7 @@ fn has_unrecorded_charge(balance: &Balance) -> bool {
         return balance.has(FindingKind::NotRecorded);
     }
     let mut paying = balance.with_role(Role::Pays);
-    paying.any(|entry| entry.booked_by.is_none())
+    paying.any(|entry| entry.booked_by.is_none() && !entry.charge.is_being_refunded_in_full())
 }
 
 /// Whether the provider shows every attempt without an outcome as a checkout that waits for the customer.

@@ -32,6 +32,19 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
 }
 
 #[test]
+fn a_charge_that_is_being_refunded_does_not_wait_to_be_recorded() {
+    let text = include_str!(
+        "../../../../tests/fixtures/triage/shared/06-failure-written-over-success.toml"
+    );
+    let text = text.replace("class = \"succeeded\"", "class = \"refunding\"");
+    let is = decide_support_case_verdict(&parse_evidence_bundle(&text).expect("a case").case);
+    assert_eq!(
+        (is.verdict, is.next),
+        (DoubleChargeVerdict::ChargedOnce, NextStep::Wait)
+    );
+}
+
+#[test]
 fn a_payment_that_gets_its_id_when_it_is_paid_stays_one_charge() {
     let unpaid = sample_lookup_with_charges(
         600,

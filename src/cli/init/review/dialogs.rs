@@ -354,7 +354,29 @@ impl Dialog<'_, '_, '_, '_, '_> {
     }
 
     /// Enter decides nothing about a table that is not mapped yet.
-    pub async fn choose_records(&mut self) -> Result<(), Failure> {
+    pub async fn settle_open_tables(&mut self, relation: Relation) -> Result<(), Failure> {
+        if relation == Relation::Orders {
+            return Box::pin(self.choose_orders(ask::SKIP)).await;
+        }
+        if relation == Relation::IdempotencyKeys {
+            return Box::pin(self.choose_records()).await;
+        }
+        let question = format!(
+            "Only you can map the {}: type e at the review, and write them as docs/reference/mapping.md#{} shows. \
+             Go without them, so that check can be OK whatever they show?",
+            relation.in_words(),
+            relation.as_str()
+        );
+        if !self.answers.agrees(&question, self.out) {
+            return Ok(());
+        }
+        let declined = self.search.correct(self.draft, &[], |found| {
+            found.declined.insert(format!("{}.from", relation.as_str()));
+        });
+        Box::pin(declined).await
+    }
+
+    async fn choose_records(&mut self) -> Result<(), Failure> {
         let found = &self.draft.found;
         let records = found.proposal.idempotency_table_if_separate();
         let current = records.map(|records| records.from.clone());

@@ -6,7 +6,6 @@ use document::{Document, Text, Tone};
 use engine::clock;
 use mapping::{ColumnRoleSource, KEYS_IN_PAYMENTS_TABLE_MARKER, Relation, RelationMapping};
 use monitor::alarm::Level;
-use payments::finding::FindingKind;
 use payments::record::PaymentRowState;
 use payments::time::{Instant, Seconds, age, format_duration_for_prose};
 use rehearsal::comparison::{Cause, StatusLine};
@@ -451,16 +450,6 @@ impl Comparison {
         if let Some(rest @ [_, ..]) = self.old_problems.get(MAX_GROUPS..) {
             let count: usize = rest.iter().map(|problem| problem.payments.len()).sum();
             page.add_item(format!("{count:>6}  "), "others");
-        }
-        let refunded = Cause::Finding {
-            kind: FindingKind::Refunded,
-        };
-        let mut groups = self.sampled.disagreements.iter();
-        if groups.any(|group| group.cause == refunded)
-            && !self.mapping.tables.contains_key(&Relation::Refunds)
-        {
-            let hint = "If a table of yours books refunds, map it as docs/reference/mapping.md#refunds shows.";
-            page.add_item(" ".repeat(8), hint);
         }
     }
 }

@@ -112,10 +112,9 @@ pub(crate) fn choose(sample: &Sample, payments: &Payments) -> Sampled<OrderRefer
             .iter()
             .any(|(_, parent)| parent.column.name == column)
     };
-    let open = tested.iter().map(|(_, parent)| OpenTable {
-        name: parent.table.written.clone(),
-        relation: Relation::Orders,
-        evidence: format!("the payments refer to it by {}", parent.column.name),
+    let open = tested.iter().map(|(_, parent)| {
+        let evidence = format!("the payments refer to it by {}", parent.column.name);
+        OpenTable::new(parent.table, Relation::Orders, evidence)
     });
     Ok(OrderReference {
         claim: named_by_charges(payments, is_open).or_else(|| in_documents(payments)),

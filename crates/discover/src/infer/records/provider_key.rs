@@ -126,27 +126,23 @@ fn column_with_keys(
     if pairs.is_empty() || history.inserts_payment_row_on_completion() {
         return None;
     }
-    let is_client_key = |name: &String| {
-        let mut operations = pairs.iter().map(|(operation, _)| operation);
-        table.own_key.as_ref() == Some(name)
-            || operations.any(|one| {
-                one.written(payment, name) == Some(&one.detail.record.id.key.as_str().into())
-            })
+    let holds = |operation: &SampledPaymentOperation, name: &str, key: &str| {
+        operation.written(payment, name) == Some(&key.into())
     };
-    let column = table.columns.iter().find(|column| {
+    for column in &table.columns {
         let name = &column.name;
-        let mut open = table.unfinished.iter();
-        column
-            .role
-            .as_deref()
-            .is_none_or(|role| role == "provider_key")
-            && !is_client_key(name)
-            && pairs
-                .iter()
-                .all(|(one, key)| one.written(payment, name) == Some(&(*key).into()))
-            && open.all(|row| !row::is_column_null(&row.values, name))
-    })?;
-    Some(column.name.clone())
+        let is_free = matches!(column.role.as_deref(), None | Some("provider_key"));
+        let mut operations = pairs.iter().map(|(operation, _)| operation);
+        let has_client_keys = table.own_key.as_ref() == Some(name)
+            || operations.any(|paid| holds(paid, name, paid.detail.record.id.key.as_str()));
+        let has_every_key = pairs.iter().all(|(paid, key)| holds(paid, name, key));
+        let mut open_rows = table.unfinished.iter();
+        let is_filled_early = open_rows.all(|open| !row::is_column_null(&open.values, name));
+        if is_free && !has_client_keys && has_every_key && is_filled_early {
+            return Some(name.clone());
+        }
+    }
+    None
 }
 
 fn placeholder_value<'a>(

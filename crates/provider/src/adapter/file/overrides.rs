@@ -190,7 +190,14 @@ impl ProviderSection {
                 None => {
                     at.report("this adapter has no field for your reference; use `links` instead");
                 }
-                Some(field) => adapter.links.set(column, field.dotted_path()),
+                Some(field) => {
+                    let field = field.dotted_path();
+                    let linked = adapter.links.link_for_id_kind(column.linked_id_kind());
+                    if linked.is_some_and(|(_, other)| other != field) {
+                        at.report("`links` has another field for this id; remove one of the two");
+                    }
+                    adapter.links.set(column, field);
+                }
             }
         }
         adapter.apply_id_field_mappings(&adapter.links.clone());

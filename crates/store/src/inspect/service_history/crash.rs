@@ -74,18 +74,7 @@ impl PgStore {
         }) || (history.unfinished.is_empty()
             && history.are_orders_created_at_finish()))
             && !schema.meets_mapping_condition("idempotency_keys.order_id");
-        // Open payments show what a crash leaves, which outweighs the finished rows that were set back.
-        // Old records are usually purged, so a payment from before the oldest linked one shows nothing.
-        let linked = paid
-            .iter()
-            .filter(|one| one.rows.contains_key(&PaymentOperationRowKind::Record));
-        let kept_since = linked.map(|one| one.detail.record.created_at).min();
-        let open = unfinished.iter().filter(|one| {
-            one.part == PaymentOperationRowKind::Payment
-                && (one.has_record || Some(one.created_at) >= kept_since)
-        });
-        let is_linked_early =
-            open.clone().next().is_some() && open.clone().all(|one| one.has_record);
+        let is_linked_early = are_open_payments_linked(&paid, unfinished);
         let is_record_lost = !is_linked_early
             && is_lost(
                 &|one| one.rows.contains_key(&PaymentOperationRowKind::Record),
@@ -165,4 +154,30 @@ pub(super) fn infer_data_lost_in_crash(
         amount: is_kept("amount"),
         has_lease: schema.has_lease(),
     }
+}
+
+/// Whether there are open payments, and each has its record. They show what a crash leaves, which outweighs the finished
+/// rows that were set back.
+fn are_open_payments_linked(
+    paid: &[&SampledPaymentOperation],
+    unfinished: &[UnfinishedRowSample],
+) -> bool {
+    let oldest_record = paid
+        .iter()
+        .filter(|paid| paid.rows.contains_key(&PaymentOperationRowKind::Record))
+        .map(|paid| paid.detail.record.created_at)
+        .min();
+    let mut has_linked_payment = false;
+    for open in unfinished {
+        if open.part != PaymentOperationRowKind::Payment {
+            continue;
+        }
+        // Old records are usually purged, so an older payment without one shows nothing.
+        let may_be_purged = oldest_record.is_some_and(|oldest| open.created_at < oldest);
+        if !open.has_record && !may_be_purged {
+            return false;
+        }
+        has_linked_payment |= open.has_record;
+    }
+    has_linked_payment
 }

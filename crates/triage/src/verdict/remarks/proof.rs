@@ -10,6 +10,7 @@ use payments::balance::{Basis, Doubt, DoubtKind};
 use payments::evidence::{LookUpCalibrationResult, OrderChargeSearchCoverage};
 use payments::next_step::NextStep;
 use payments::time::{format_time_of_day, format_timestamp};
+use payments::undecided::UnmappedRows;
 
 pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let doubts = ticket.balance.doubts.iter();
@@ -21,7 +22,32 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     all.extend(unanswered_lookups(ticket));
     all.extend(limits_of_basis(ticket));
     all.extend(uncertain_charges(ticket));
+    all.extend(unmapped_rows(ticket));
     all
+}
+
+/// The verdict on the charges holds, but a person has to look at what the mapping cannot read.
+fn unmapped_rows(ticket: Ticket<'_, '_>) -> impl Iterator<Item = Remark> {
+    let unmapped = ticket.evidence.case.decisions.unmapped.iter();
+    unmapped.filter_map(move |rows| {
+        let mut charges = ticket.balance.counted().map(|entry| &entry.charge);
+        let question = match rows {
+            UnmappedRows::Orders if ticket.verdict == DoubleChargeVerdict::ChargedOnce => {
+                "the order was served"
+            }
+            UnmappedRows::Refunds
+                if charges.any(|charge| charge.refunded_or_refunding_minor() > 0) =>
+            {
+                "the refund is in our books"
+            }
+            UnmappedRows::Orders | UnmappedRows::Refunds => return None,
+        };
+        let text = format!(
+            "Check in your application whether {question}. The table that may show it is undecided, until you map \
+             or decline it with unstuck init."
+        );
+        Some(Remark::lead(text).needs(NextStep::Escalate).unsure())
+    })
 }
 
 fn explain(ticket: Ticket<'_, '_>, doubt: &Doubt) -> Remark {
