@@ -108,7 +108,7 @@ pub async fn run(
 }
 
 async fn add_environment(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<(), Failure> {
-    let text = draft.merged_config_text()?.text;
+    let text = draft.merged_config_text()?;
     if let Err(failure) = draft.setup.parse_config(&text) {
         return Err(draft.save_unusable(failure));
     }

@@ -13,7 +13,6 @@ use mapping::{ColumnRoleSource, Mapping, Relation};
 
 use crate::DiscoveredDatabase;
 use crate::infer::basis::Basis;
-
 use crate::infer::orders::reference::refer_first;
 use crate::infer::proposal::{ProposedDatabaseMapping, ProposedTableMapping};
 use crate::sample::Sample;

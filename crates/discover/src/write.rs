@@ -5,7 +5,6 @@ pub mod commented;
 mod correct;
 pub mod environment;
 pub mod finish;
-
 pub mod presets;
 pub mod provider_section;
 mod response_table;
@@ -38,7 +37,6 @@ pub struct ProposedConfigSections<'a> {
     pub mapping: &'a ProposedDatabaseMapping,
     /// See [`crate::DiscoveredDatabase::declined`].
     pub declined: &'a BTreeSet<String>,
-
     /// The tables that, as a person has said, a resume need not write.
     pub ignored_tables: &'a [String],
     /// A provider's name, and which field of its charges holds which of our id columns, as learned from its charges.
@@ -52,12 +50,6 @@ pub struct ProposedConfigSections<'a> {
     pub provider_comment: Option<&'a str>,
 }
 
-/// The text of a configuration after the proposed table mapping was added to it.
-#[derive(Debug)]
-pub struct MergedConfig {
-    pub text: String,
-}
-
 /// Adds the draft to a configuration's text, or a person's answers to the mapping that it has.
 ///
 /// # Errors
@@ -65,10 +57,8 @@ pub struct MergedConfig {
 pub fn merge_into_config(
     text: &str,
     addition: &ProposedConfigSections<'_>,
-) -> Result<MergedConfig, String> {
-    let mut document: DocumentMut = text
-        .parse()
-        .map_err(|error: toml_edit::TomlError| error.to_string())?;
+) -> Result<String, String> {
+    let mut document = parse(text)?;
     let described = schema_section(&mut document, addition.schema)?;
 
     let Sections {
@@ -95,7 +85,11 @@ pub fn merge_into_config(
         append_section(&mut text, comment);
     }
 
-    Ok(MergedConfig { text })
+    Ok(text)
+}
+
+fn parse(text: &str) -> Result<DocumentMut, String> {
+    text.parse::<DocumentMut>().map_err(|why| why.to_string())
 }
 
 fn schema_section<'d>(
@@ -118,9 +112,7 @@ pub fn set_provider_key(
     key: &str,
     word: &str,
 ) -> Result<String, String> {
-    let mut document = config
-        .parse::<DocumentMut>()
-        .map_err(|why| why.to_string())?;
+    let mut document = parse(config)?;
     let providers = get_or_create_section(&mut document, "providers")?;
     get_or_create_section(providers, provider)?.insert(key, value(word));
     Ok(document.to_string())
@@ -128,29 +120,14 @@ pub fn set_provider_key(
 
 /// Sets `last_send_after` in `[policy]`.
 pub fn set_last_send_after(config: &str, period: &str) -> Result<String, String> {
-    let mut document = config
-        .parse::<DocumentMut>()
-        .map_err(|why| why.to_string())?;
-    if !document.contains_key("policy") {
-        let mut text = config.to_owned();
-        append_section(
-            &mut text,
-            &format!("[policy]\nlast_send_after = {}\n", Value::from(period)),
-        );
-        return Ok(text);
-    }
-    let policy = document.get_mut("policy").and_then(Item::as_table_like_mut);
-    policy
-        .ok_or("`policy` must be a section")?
-        .insert("last_send_after", value(period));
+    let mut document = parse(config)?;
+    get_or_create_section(&mut document, "policy")?.insert("last_send_after", value(period));
     Ok(document.to_string())
 }
 
 /// Sets the limit of a currency in `[policy.approval]`.
 pub fn set_approval_limit(config: &str, limit: &payments::money::Money) -> Result<String, String> {
-    let mut document = config
-        .parse::<DocumentMut>()
-        .map_err(|why| why.to_string())?;
+    let mut document = parse(config)?;
     let policy = get_or_create_section(&mut document, "policy")?;
     get_or_create_section(policy, "approval")?.insert(limit.currency.code(), value(limit.minor));
     Ok(document.to_string())
@@ -215,23 +192,14 @@ pub fn save_config_atomically(file: &Path, text: &str) -> io::Result<()> {
 fn table_mappings_to_write(
     proposal: &ProposedDatabaseMapping,
 ) -> impl Iterator<Item = (&'static str, &ProposedTableMapping)> {
-    let payments = proposal
-        .payments
-        .as_ref()
-        .map(|relation| ("payments", relation));
-    let records = proposal
-        .written_records()
-        .map(|relation| ("idempotency_keys", relation));
-    let outbox = proposal
-        .outbox
-        .as_ref()
-        .map(|relation| ("outbox", relation));
-    let orders = proposal
-        .orders
-        .as_ref()
-        .map(|relation| ("orders", relation));
-
-    [payments, orders, records, outbox].into_iter().flatten()
+    let all = [
+        ("payments", proposal.payments.as_ref()),
+        ("orders", proposal.orders.as_ref()),
+        ("idempotency_keys", proposal.written_records()),
+        ("outbox", proposal.outbox.as_ref()),
+    ];
+    all.into_iter()
+        .filter_map(|(name, mapping)| Some((name, mapping?)))
 }
 
 /// Returns the TOML section `name` of `parent`, and creates it if necessary. The header of a new section is written
@@ -362,7 +330,6 @@ mod tests {
         let addition = ProposedConfigSections {
             schema: "shop",
             declined: &BTreeSet::new(),
-
             ignored_tables: &[],
             mapping: &sample_mapping_proposal(),
             reference: None,
@@ -370,7 +337,7 @@ mod tests {
             further_links: &FurtherLinks::new(),
             provider_comment: None,
         };
-        merge_into_config(text, &addition).map(|merged| merged.text)
+        merge_into_config(text, &addition)
     }
 
     #[test]

@@ -43,6 +43,25 @@ impl PromptInputReader<'_> {
         (read > 0 && !reply.eq_ignore_ascii_case(SKIP)).then(|| reply.to_owned())
     }
 
+    /// Like [`Self::choose`] without a default, where "none of these" is the same as no answer.
+    pub(super) fn pick(
+        &mut self,
+        text: &str,
+        candidates: &[Candidate],
+        is_allowed: impl Fn(&str) -> bool,
+        out: &mut Out<'_>,
+    ) -> Option<String> {
+        let question = Question {
+            text,
+            candidates,
+            default: None,
+        };
+        match self.choose(&question, is_allowed, out)? {
+            Choice::Answer(answer) => Some(answer),
+            Choice::None => None,
+        }
+    }
+
     /// Lists the candidates, and asks until the answer is one of them, "none of these", or a text that `is_allowed` accepts.
     pub(super) fn choose(
         &mut self,

@@ -6,7 +6,7 @@ use super::setup::InitCommandContext;
 use crate::cli::out::Failure;
 use crate::cli::rehearse;
 use config::settings::Settings;
-use discover::write::{self, MergedConfig};
+use discover::write;
 use discover::{Basis, DiscoveredDatabase, ProposedDatabaseMapping, STRIPE, provider_section};
 use discover::{Change, Correction};
 use engine::act::session::OperatorSession;
@@ -46,8 +46,7 @@ impl ConfigDraft<'_> {
 
     /// The settings as the file would give them now.
     pub fn settings(&self) -> Result<Settings, Failure> {
-        self.setup
-            .resolve_settings(&self.merged_config_text()?.text)
+        self.setup.resolve_settings(&self.merged_config_text()?)
     }
 
     /// A role as the file would have it.
@@ -98,7 +97,7 @@ impl ConfigDraft<'_> {
         mapping
     }
 
-    pub fn merged_config_text(&self) -> Result<MergedConfig, Failure> {
+    pub fn merged_config_text(&self) -> Result<String, Failure> {
         let provider_comment = self
             .providers
             .is_empty()
@@ -107,7 +106,6 @@ impl ConfigDraft<'_> {
             schema: &self.schema,
             mapping: &self.proposed_mapping(),
             declined: &self.found.declined,
-
             ignored_tables: &self.ignored_tables,
             links: self
                 .provider
@@ -129,7 +127,7 @@ impl ConfigDraft<'_> {
         let saved = text
             .ok()
             .filter(|_| !self.setup.args.print)
-            .map(|merged| write::save_config_atomically(&place, &merged.text));
+            .map(|text| write::save_config_atomically(&place, &text));
         match saved {
             Some(Ok(())) => Failure::problem_or_refusal(format!(
                 "{}\nThe draft was written to {}. Correct it, rename it to {} and run unstuck init again.",
@@ -149,9 +147,7 @@ impl ConfigDraft<'_> {
                 "the proposed configuration cannot be used: {why}"
             ))
         };
-        let settings = self
-            .setup
-            .resolve_settings(&self.merged_config_text()?.text);
+        let settings = self.setup.resolve_settings(&self.merged_config_text()?);
         let settings = settings.map_err(|failure| unusable(&failure.why))?;
         match rehearse::open_rehearsal_session(&settings, self.setup.variable).await {
             Ok((session, _)) => Ok(session),

@@ -105,10 +105,7 @@ impl ConfigDraft<'_> {
 
     /// Reads a source as the console will, and describes its recent responses.
     async fn count_responses(&self, section: &str) -> Result<String, String> {
-        let mut config = self
-            .merged_config_text()
-            .map_err(|failure| failure.why)?
-            .text;
+        let mut config = self.merged_config_text().map_err(|failure| failure.why)?;
         append_section(&mut config, section);
         let settings = self.setup.resolve_settings(&config);
         let settings = settings.map_err(|failure| failure.why)?;

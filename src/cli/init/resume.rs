@@ -77,7 +77,7 @@ pub fn is_wanted(
 
 pub fn postpone(draft: &ConfigDraft<'_>) -> Result<Outcome, Failure> {
     Ok(Outcome {
-        config: draft.merged_config_text()?.text,
+        config: draft.merged_config_text()?,
         off: Some(Off::for_any_finish(draft).unwrap_or(Off::Postponed)),
         ..Outcome::default()
     })
@@ -189,7 +189,7 @@ impl Chooser<'_, '_, '_, '_> {
     /// The draft with the parts that are chosen so far.
     fn config(&self) -> Result<String, Failure> {
         let mut parts = self.chosen.iter();
-        let config = parts.try_fold(self.draft.merged_config_text()?.text, |config, part| {
+        let config = parts.try_fold(self.draft.merged_config_text()?, |config, part| {
             part.add_to(&config)
         });
         config.map_err(|why| self.draft.setup.config_left_unchanged_failure(&why))

@@ -220,7 +220,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
     async fn edit(&mut self) -> Result<(), Failure> {
         let text = match self.rejected_text.take() {
             Some(text) => text,
-            None => self.draft.merged_config_text()?.text,
+            None => self.draft.merged_config_text()?,
         };
         let edited = editor::edit(&text, self.draft.setup.variable)?;
         self.rejected_text = Some(edited.clone());
@@ -238,7 +238,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
     }
 
     fn is_unchanged_since(&self, before: &ConfigDraft<'_>) -> bool {
-        let text = |draft: &ConfigDraft<'_>| draft.merged_config_text().ok().map(|all| all.text);
+        let text = |draft: &ConfigDraft<'_>| draft.merged_config_text().ok();
         text(self.draft) == text(before)
     }
 

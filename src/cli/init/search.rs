@@ -93,7 +93,7 @@ pub async fn complete(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<
 
     let lookups = Box::pin(Lookups::try_draft(draft, out)).await?;
     if !lookups.find_the_charges() {
-        let unchanged = draft.merged_config_text()?.text;
+        let unchanged = draft.merged_config_text()?;
         for column in REFERENCES {
             // A link that the values have proven finds all charges of an order, and the reference may find only one.
             if draft
@@ -105,7 +105,7 @@ pub async fn complete(draft: &mut ConfigDraft<'_>, out: &mut Out<'_>) -> Result<
                 continue;
             }
             let variant = with_reference(draft, column);
-            if variant.merged_config_text().is_ok_and(|own| own.text != unchanged)
+            if variant.merged_config_text().is_ok_and(|own| own != unchanged)
                 && let Ok(trial) = Box::pin(Lookups::try_draft(&variant, out)).await
                 && trial.find_the_charges()
                 // The variant has to be what makes these payments agree, and not a provider that has recovered.

@@ -5,6 +5,7 @@ use payments::evidence::{AbsenceCertainty, LookUpCalibrationResult};
 use serde_json::json;
 
 use super::{Shop, absence};
+use crate::support::command::Place;
 use crate::support::stripe::Fault;
 
 const PRODUCTION: &str = "[environments.prod]\nkind = 'production'";

@@ -202,7 +202,6 @@ pub(crate) fn parent_tables<'t>(table: &'t Table, tables: &'t [Table]) -> Vec<Pa
             let scope = pairs.map(|(own, target)| table.column(own).zip(other.column(target)));
             Some(ParentTable {
                 scope: scope.collect::<Option<_>>()?,
-
                 column: table.column(column)?,
                 table: other,
                 target: other.column(target)?,

@@ -28,7 +28,6 @@ use super::proposal::ProposedTableMapping;
 use crate::ask::Answers;
 use crate::sample::catalogue::{CatalogueColumn, Table};
 use crate::sample::place::Place;
-
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
 use marks::PaidMark;
@@ -52,7 +51,6 @@ pub(crate) struct Payments {
     pub has_rival_statuses: bool,
     pub pairs: Pairs,
     pub marks: Vec<PaidMark>,
-
     pub evidence: Vec<String>,
 }
 
@@ -89,7 +87,6 @@ impl Payments {
             has_rival_statuses: false,
             pairs: Pairs::default(),
             marks: Vec::new(),
-
             evidence: Vec::new(),
         })
     }

@@ -78,7 +78,6 @@ pub struct ProposedDatabaseMapping {
     /// The proposed mapping of the orders table. It is `None` until the final mapping is assembled for the
     /// configuration file.
     pub orders: Option<ProposedTableMapping>,
-
     pub(crate) are_payments_selected: bool,
     pub open_tables: Vec<OpenTable>,
     /// The roles, such as `payments.open`, that follow from a person's correction, and that a file therefore gets anew.

@@ -11,11 +11,9 @@ pub struct Table {
     pub written: String,
     /// The query planner's estimate of the table's row count. It is zero or negative if the rows were never counted.
     pub rows: f64,
-
     pub columns: Vec<CatalogueColumn>,
     pub links: Vec<CatalogueForeignKey>,
     pub indexes: Vec<Index>,
-
     pub storage: Storage,
     /// The columns that hold ids of Stripe's form, as their whole value or inside it. The best comes first.
     #[serde(skip)]
@@ -55,7 +53,6 @@ pub struct CatalogueColumn {
     pub default: Option<String>,
     /// Whether this is an identity column or a generated column, whose value the server supplies.
     pub generated: bool,
-
     /// CHECK constraints on this column alone.
     pub checks: Vec<String>,
     /// The sampled values, most frequent first. Empty if the column was not sampled or has no rows.
@@ -68,7 +65,6 @@ pub struct CatalogueColumn {
 pub struct ObservedValue {
     pub word: String,
     pub rows: i64,
-
     pub responses: StoredResponsePresence,
 }
 

@@ -38,7 +38,6 @@ struct CountedValue {
     position: usize,
     word: String,
     total: i64,
-
     answered: i64,
     unanswered: i64,
 }
@@ -306,7 +305,6 @@ fn observed_values(values: &[&CountedValue]) -> Vec<ObservedValue> {
         .map(|value| ObservedValue {
             word: value.word.clone(),
             rows: value.total,
-
             responses: match (value.answered, value.unanswered) {
                 (1.., 0) => StoredResponsePresence::Always,
                 (0, 1..) => StoredResponsePresence::Never,

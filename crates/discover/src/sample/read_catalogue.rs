@@ -43,7 +43,6 @@ struct TableSummary {
     id: i64,
     name: String,
     written: String,
-
     columns: Vec<String>,
 }
 

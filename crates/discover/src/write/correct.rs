@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mapping::ColumnRoleSource;
 use payments::undecided::UndecidedPart;
-use toml_edit::{Array, DocumentMut, Item, TableLike, value};
+use toml_edit::{Array, Item, TableLike, value};
 
 use super::sections::replace_value;
 use super::{field_mapping_to_toml, schema_section};
@@ -12,7 +12,7 @@ use crate::{Change, Correction, STATUS_LISTS};
 
 /// Returns the text with the correction, or unchanged if it lacks the table's section.
 pub fn correct(text: &str, schema: &str, correction: &Correction) -> Result<String, String> {
-    let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
+    let mut document = super::parse(text)?;
     let all = document.get_mut("schemas");
     let Some(described) = all.and_then(|all| all.get_mut(schema)?.as_table_like_mut()) else {
         return Ok(text.to_owned());
@@ -82,7 +82,7 @@ pub fn set_undecided(
     schema: &str,
     parts: &BTreeSet<UndecidedPart>,
 ) -> Result<String, String> {
-    let mut document = text.parse::<DocumentMut>().map_err(|why| why.to_string())?;
+    let mut document = super::parse(text)?;
     let described = schema_section(&mut document, schema)?;
     if parts.is_empty() {
         described.remove("undecided");

@@ -174,9 +174,7 @@ impl Finish {
         if self.accepted.is_empty() {
             return Ok(config.to_owned());
         }
-        let mut document = config
-            .parse::<DocumentMut>()
-            .map_err(|why| why.to_string())?;
+        let mut document = super::parse(config)?;
         let schema = schema_section(&mut document, &self.schema)?;
         let listed = schema.get("accepted_differences").and_then(Item::as_array);
         let listed: Vec<&str> = listed
@@ -227,9 +225,7 @@ pub fn set(
     key: &str,
     value: impl Into<Value>,
 ) -> Result<String, String> {
-    let mut document = config
-        .parse::<DocumentMut>()
-        .map_err(|why| why.to_string())?;
+    let mut document = super::parse(config)?;
     let finish = get_or_create_section(schema_section(&mut document, schema)?, "finish")?;
     if key == "late_worker" {
         finish.remove("worker_life");

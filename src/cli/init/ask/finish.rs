@@ -14,7 +14,7 @@ use payments::terms::SecondDelivery;
 use rehearsal::history::RehearsedRecoveryStep;
 use serde_json::{Value, json};
 
-use super::{Choice, PromptInputReader, Question, parse_yes_or_no};
+use super::{PromptInputReader, parse_yes_or_no};
 use crate::cli::init::show::print_wrapped;
 use crate::cli::out::Out;
 
@@ -42,14 +42,7 @@ pub fn ask_for_handler(
         .iter()
         .map(|endpoint| Candidate::new(&endpoint.id, &endpoint.url))
         .collect();
-    let question = Question {
-        text: WHICH_CODE,
-        candidates: &candidates,
-        default: None,
-    };
-    let Choice::Answer(endpoint) = answers.choose(&question, |_| false, out)? else {
-        return None;
-    };
+    let endpoint = answers.pick(WHICH_CODE, &candidates, |_| false, out)?;
     let second_delivery = if answers.agrees(IS_IDEMPOTENT, out) {
         SecondDelivery::ChangesNothing
     } else {
@@ -97,28 +90,22 @@ fn ask_for_column(
     let declared = declared
         .map(CatalogueColumn::known_values)
         .unwrap_or_default();
-    let question = Question {
-        text: &format!(
-            "{} Your rows do not prove it, so look at your code. You can also type another value, or \"{KEEP}\" if paying does not change it.",
-            order_status_question(&column.name)
-        ),
-        candidates,
-        default: None,
-    };
+    let text = format!(
+        "{} Your rows do not prove it, so look at your code. You can also type another value, or \"{KEEP}\" if paying does not change it.",
+        order_status_question(&column.name)
+    );
     let is_allowed = |status: &str| {
         let is_new_word = declared.is_empty()
             && !status.contains(['{', '}'])
             && parse_yes_or_no(status).is_none();
         status == KEEP || is_new_word || declared.iter().any(|known| known == status)
     };
-    match answers.choose(&question, is_allowed, out)? {
-        Choice::Answer(status) if status == KEEP => Some(ColumnAnswer::Keep),
-        Choice::Answer(status) => {
-            order.add_paid_status(&column.name, status.clone());
-            Some(ColumnAnswer::Write(status.into()))
-        }
-        Choice::None => None,
+    let status = answers.pick(&text, candidates, is_allowed, out)?;
+    if status == KEEP {
+        return Some(ColumnAnswer::Keep);
     }
+    order.add_paid_status(&column.name, status.clone());
+    Some(ColumnAnswer::Write(status.into()))
 }
 
 fn ask_for_value(

@@ -46,14 +46,14 @@ pub async fn ask(
         answers,
         out,
     };
-    let before = dialog.draft.merged_config_text()?.text;
+    let before = dialog.draft.merged_config_text()?;
     if has_order_candidates {
         Box::pin(dialog.choose_orders(ask::SKIP)).await?;
     }
     if dialog.draft.found.lacks_paid_mark() && dialog.draft.role(Payments, "status").is_none() {
         Box::pin(dialog.correct_paid_mark()).await?;
     }
-    if dialog.draft.merged_config_text()?.text != before {
+    if dialog.draft.merged_config_text()? != before {
         Box::pin(search::complete(dialog.draft, dialog.out)).await?;
     }
     let Some(mapping) = dialog.draft.settings()?.mapping else {

@@ -6,7 +6,7 @@ use rehearsal::history::PaymentOperationRowKind::{self, Payment, Record};
 use rehearsal::history::RehearsedRecoveryStep::{self, Adopt};
 
 use super::{Chooser, Off, print_doubts, rehearse_config, with_paid_statuses};
-use crate::cli::init::ask::{Choice, Question, finish as ask, parse_yes_or_no};
+use crate::cli::init::ask::{finish as ask, parse_yes_or_no};
 use crate::cli::init::show::format_mapped_field_source;
 
 const WHICH_FAILURE: &str = "No row shows a failed payment. Which status does your service give one? A resume writes it \
@@ -98,15 +98,10 @@ impl Chooser<'_, '_, '_, '_> {
             .map(|status| Candidate::new(status, "counts as failed")))
         .chain(unlisted.map(|status| Candidate::new(status, "the column allows it")))
         .collect();
-        let question = Question {
-            text: WHICH_FAILURE,
-            candidates: &candidates,
-            default: None,
-        };
         let is_allowed = |status: &str| {
             is_free(status) && !status.contains(['{', '}']) && parse_yes_or_no(status).is_none()
         };
-        let Some(Choice::Answer(status)) = answers.choose(&question, is_allowed, self.out) else {
+        let Some(status) = answers.pick(WHICH_FAILURE, &candidates, is_allowed, self.out) else {
             return Err(Off::NoFailure);
         };
         self.proposal.state_failed_status(&column.name, &status);

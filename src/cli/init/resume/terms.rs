@@ -9,8 +9,8 @@ use store::schema::install::MAX_LAST_SEND_AFTER;
 use toml_edit::{Array, Value};
 
 use super::rehearse_config;
+use crate::cli::init::ask::PromptInputReader;
 use crate::cli::init::ask::typed::{parse_command, parse_duration};
-use crate::cli::init::ask::{Choice, PromptInputReader, Question};
 use crate::cli::init::draft::ConfigDraft;
 use crate::cli::init::show::print_wrapped;
 use crate::cli::init::tables::TableSearch;
@@ -169,13 +169,7 @@ impl Terms<'_, '_, '_, '_, '_> {
         offers: Vec<Offer>,
     ) -> Result<(), Failure> {
         let candidates: Vec<Candidate> = offers.iter().map(|one| one.candidate.clone()).collect();
-        let question = Question {
-            text,
-            candidates: &candidates,
-            default: None,
-        };
-        let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| true, self.out)
-        else {
+        let Some(answer) = self.answers.pick(text, &candidates, |_| true, self.out) else {
             return Ok(());
         };
         let offer = offers.iter().find(|one| one.candidate.answer == answer);

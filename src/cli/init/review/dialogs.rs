@@ -440,13 +440,8 @@ impl Dialog<'_, '_, '_, '_, '_> {
         }
         candidates.push(Candidate::new(OTHER_COLUMN, "the status is somewhere else"));
         candidates.push(Candidate::new(CONDITION, "no status shows what is paid"));
-        let question = Question {
-            text: "Which status counts wrongly? You can also type one that no row has yet.",
-            candidates: &candidates,
-            default: None,
-        };
-        let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| true, self.out)
-        else {
+        let text = "Which status counts wrongly? You can also type one that no row has yet.";
+        let Some(answer) = self.answers.pick(text, &candidates, |_| true, self.out) else {
             return Ok(());
         };
         match answer.as_str() {
@@ -466,11 +461,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
             let evidence = shown.shown_by(line, clock::now().0);
             text = format!("{text} {} payments have it: {evidence}.", line.rows);
         }
-        let question = Question {
-            text: &text,
-            candidates: &STATES.map(|(state, meaning)| Candidate::new(state, meaning)),
-            default: None,
-        };
+        let states = STATES.map(|(state, meaning)| Candidate::new(state, meaning));
         let state_of = |reply: &str| {
             let mut states = STATES.into_iter();
             states.find(|(state, meaning)| {
@@ -478,8 +469,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
             })
         };
         let is_state = |reply: &str| state_of(reply).is_some();
-        let Some(Choice::Answer(answer)) = self.answers.choose(&question, is_state, self.out)
-        else {
+        let Some(answer) = self.answers.pick(&text, &states, is_state, self.out) else {
             return Ok(());
         };
         let Some((state, _)) = state_of(&answer) else {
@@ -500,13 +490,8 @@ impl Dialog<'_, '_, '_, '_, '_> {
         let marks = self.draft.found.paid_marks.clone();
         let mut candidates: Vec<Candidate> = marks.iter().map(PaidMark::candidate).collect();
         candidates.push(Candidate::new(OTHER_COLUMN, "a column holds a status"));
-        let question = Question {
-            text: "What shows that a payment is paid? You can also type an SQL condition on the row t. All other rows count as open.",
-            candidates: &candidates,
-            default: None,
-        };
-        let Some(Choice::Answer(answer)) = self.answers.choose(&question, |_| true, self.out)
-        else {
+        let text = "What shows that a payment is paid? You can also type an SQL condition on the row t. All other rows count as open.";
+        let Some(answer) = self.answers.pick(text, &candidates, |_| true, self.out) else {
             return Ok(());
         };
         if answer == OTHER_COLUMN {

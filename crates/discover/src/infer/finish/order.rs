@@ -14,7 +14,6 @@ use vocabulary::{
 use super::template::template_for_time_offset;
 use super::{CompletedExampleRows, FILL_IN_MARKER, StepWrites, Target};
 use crate::infer::basis::Candidate;
-
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
 

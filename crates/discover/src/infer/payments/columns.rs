@@ -13,7 +13,6 @@ use rehearsal::value::StoredTime;
 use super::Payments;
 use super::pairs::Pair;
 use crate::infer::basis::{Basis, Claim};
-
 use crate::sample::catalogue::Table;
 use crate::sample::place::Place;
 

@@ -232,7 +232,6 @@ pub(crate) fn stripe_id_columns(table: &Table, rows: &[Row]) -> Vec<StripeIdColu
         .map(|ids| StripeIdColumn {
             is_whole_value: ids.is_whole_column(),
             are_checkouts: ids.holds_only_checkouts(),
-
             name: ids.place.column.name,
         })
         .collect()
