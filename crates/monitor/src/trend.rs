@@ -1,4 +1,4 @@
-//! Remembers the recent counts of a signal, so that the console can say when it is falling.
+//! Remembers the recent counts of a signal, so that the console can draw them and say when they are falling.
 //!
 //! The trend cannot be read from the database, because finished payments no longer appear in the
 //! query results.
@@ -7,10 +7,13 @@ use std::collections::VecDeque;
 
 use payments::time::{Instant, Seconds};
 
-/// The period for which the sampled counts of a health signal are kept.
-const SAMPLE_RETENTION: Seconds = Seconds(600);
+/// The period for which the sampled counts are kept. It is that of the longest chart.
+const SAMPLE_RETENTION: Seconds = Seconds(86_400);
 
-/// The counts of one signal, such as stuck records, over the last ten minutes.
+/// A count is falling if it was higher within this time.
+const RECENT: Seconds = Seconds(600);
+
+/// The counts of one signal, such as stuck records. Of a run of equal counts, only the first and the last are kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SignalCountHistory {
     samples: VecDeque<(Instant, u64)>,
@@ -21,6 +24,10 @@ impl SignalCountHistory {
     pub fn push(&mut self, at: Instant, value: u64) {
         if self.samples.back().is_some_and(|(last, _)| *last >= at) {
             return;
+        }
+        let last_two = self.samples.iter().rev().take(2);
+        if last_two.filter(|(_, last)| *last == value).count() == 2 {
+            self.samples.pop_back();
         }
         self.samples.push_back((at, value));
         let oldest = SAMPLE_RETENTION.before(at);
@@ -42,12 +49,21 @@ impl SignalCountHistory {
 
     /// Returns the time and the value of the highest count of the last ten minutes, if the current count is lower.
     pub fn recent_peak_if_count_has_fallen(&self) -> Option<(Instant, u64)> {
-        let (_, now) = self.samples.back()?;
+        let (last, now) = self.samples.back()?;
         self.samples
             .iter()
             .copied()
+            .filter(|(at, _)| *at >= RECENT.before(*last))
             .max_by_key(|(at, value)| (*value, *at))
             .filter(|(_, peak)| peak > now)
+    }
+
+    /// Returns the highest count of a period. A count holds until the next sample.
+    pub fn highest_between(&self, from: Instant, to: Instant) -> Option<u64> {
+        let first = self.samples.partition_point(|(at, _)| *at <= from);
+        let samples = self.samples.iter().skip(first.saturating_sub(1));
+        let within = samples.take_while(|(at, _)| *at <= to);
+        within.map(|(_, value)| *value).max()
     }
 }
 
@@ -75,7 +91,12 @@ mod tests {
         assert_eq!(history.recent_peak_if_count_has_fallen(), Some((at(20), 6)));
         history.push(at(40), 7);
         assert_eq!(history.recent_peak_if_count_has_fallen(), None);
-        history.push(at(700), 7);
-        assert_eq!(history.samples.len(), 1, "older than ten minutes");
+        for second in [100, 700, 710] {
+            history.push(at(second), 2);
+        }
+        assert_eq!(history.recent_peak_if_count_has_fallen(), None);
+        assert_eq!(history.highest_between(at(15), at(35)), Some(6));
+        assert_eq!(history.highest_between(at(200), at(300)), Some(2));
+        assert_eq!(history.highest_between(at(-20), at(-10)), None);
     }
 }

@@ -1,5 +1,4 @@
-//! The time axis that all charts of a screen share, and what the database reports for it. Nothing
-//! here depends on when this console was opened: two consoles show the same charts.
+//! The time axis that all charts of a screen share, and what the database reports for it.
 
 use monitor::rates::{ResponseCounts, ResponseCountsPerMinute};
 use payments::record::Record;

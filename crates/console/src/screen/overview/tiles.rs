@@ -167,13 +167,28 @@ impl Tiles<'_> {
         let mut lines = vec![state, detail];
         let records = self.data.counted_records(which);
         if u64::try_from(records.len()).is_ok_and(|listed| listed >= counted.count.lower_bound()) {
-            lines.push(self.trend(
-                &self.axis.cumulative_record_counts(&records, width),
-                4,
-                level,
-            ));
+            let mut counts = self.axis.cumulative_record_counts(&records, width);
+            self.add_finished_payments(which, &mut counts);
+            lines.push(self.trend(&counts, 4, level));
         }
         lines
+    }
+
+    /// The list no longer has the payments that were finished, so only this console's own counts show them.
+    fn add_finished_payments(&self, which: RecordListKind, counts: &mut [Option<u64>]) {
+        // Without records, the Unknown tile counts only a part of its signal.
+        if which == RecordListKind::Unknown && !self.data.has_idempotency_table() {
+            return;
+        }
+        let Some(history) = self.data.histories.get(&self.data.signal_behind(which)) else {
+            return;
+        };
+        let mut start = self.axis.start_time();
+        let ends = self.axis.bucket_end_times(counts.len());
+        for (count, end) in counts.iter_mut().zip(ends) {
+            *count = (*count).max(history.highest_between(start, end));
+            start = end;
+        }
     }
 
     fn pending_count(&self, which: RecordListKind) -> Option<String> {
