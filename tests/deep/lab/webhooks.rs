@@ -384,6 +384,8 @@ async fn a_pod_that_is_down_gets_it_from_the_next_one() {
         1,
     )
     .await;
+    // The provider notes an answer only after the pod has committed.
+    delivered(&shop, "ord_1", 2).await;
     let tries = shop.provider_control().webhook_deliveries();
     assert_eq!(
         (tries[0].answer, tries.last().unwrap().answer),
