@@ -1,5 +1,7 @@
 //! The summary of the incident report, which the operator reads before one key writes the files.
 
+use std::collections::BTreeSet;
+
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
@@ -24,6 +26,8 @@ const MAX_SCROLL: usize = 30;
 pub struct ReportDialog {
     /// The time of the snapshot, which tells this dialog's draft from that of an earlier one.
     as_of: Instant,
+    /// The keys of the alarms that this snapshot raised.
+    alarms: BTreeSet<String>,
     stage: Stage,
     from: usize,
 }
@@ -40,6 +44,7 @@ impl ReportDialog {
     pub fn open(data: &ConsoleData, snapshot: &Snapshot) -> (Self, Effect) {
         let dialog = Self {
             as_of: snapshot.db_now,
+            alarms: alarm_keys(data),
             stage: Stage::Reading(None),
             from: 0,
         };
@@ -49,6 +54,16 @@ impl ReportDialog {
             Box::new(data.seen_causes.clone()),
         );
         (dialog, effect)
+    }
+
+    /// Gathers the report again if an alarm has begun or ended, as one does just after a resume.
+    pub(crate) fn on_poll(&mut self, data: &ConsoleData) -> Option<Effect> {
+        if self.alarms == alarm_keys(data) {
+            return None;
+        }
+        let (dialog, gather) = Self::open(data, data.snapshot()?);
+        *self = dialog;
+        Some(gather)
     }
 
     pub(crate) fn on_progress(&mut self, as_of: Instant, progress: BulkTaskProgress) {
@@ -97,6 +112,14 @@ impl ReportDialog {
         let title = Line::new(StyleRole::Heading, format!("Incident report on {place}"));
         draw_dialog_box(canvas, area, &title, StyleRole::Dialog, &lines, self.from);
     }
+}
+
+fn alarm_keys(data: &ConsoleData) -> BTreeSet<String> {
+    let Some((_, assessment)) = data.snapshot_with_alarms() else {
+        return BTreeSet::new();
+    };
+    let alarms = assessment.alarms.iter();
+    alarms.map(|alarm| alarm.key.clone()).collect()
 }
 
 fn summary_lines(draft: &ReportDraft) -> Vec<Line> {

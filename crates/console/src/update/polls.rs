@@ -89,6 +89,11 @@ pub fn apply_poll_result(
         model.update_plan_dialog(|plan, data| plan.on_poll(data, now)),
         report_retry_progress(model, now),
     );
+    let report = if let Some(Dialog::Report(dialog)) = &mut model.dialog {
+        dialog.on_poll(&model.data)
+    } else {
+        None
+    };
     let is_old = model.screens.purchase.case_read_time().is_some_and(|at| {
         age(at, model.data.database_time_for_ages(now)) > SUPPORT_CASE_REFRESH_INTERVAL
     });
@@ -103,7 +108,8 @@ pub fn apply_poll_result(
         say: news.say.or(plan.say).or(message),
         ..plan
     }
-    .with_effects(news.effects);
+    .with_effects(news.effects)
+    .with_effects(report);
     out.with_effects(model.load_support_case_effect().filter(|_| is_old))
         .with_effects(behind.into_iter().map(Effect::Open))
 }

@@ -5,7 +5,7 @@ use console::keys::key::{Chord, Key};
 use guard::saved_plan::BulkTaskProgress;
 
 use crate::support::console::Console;
-use crate::support::samples::incident;
+use crate::support::samples::{healthy, incident};
 
 #[test]
 fn copying_says_what_and_a_list_copies_scope_and_key() {
@@ -73,4 +73,18 @@ fn a_report_shows_its_progress_and_stops_at_escape() {
     console.send(Msg::Key(Chord::without_modifier(Key::Esc)));
     assert_eq!(console.effects.last().unwrap(), "StopReport");
     console.shows_not("Incident report");
+}
+
+#[test]
+fn a_report_is_gathered_again_when_its_alarms_end() {
+    let mut console = Console::showing(incident());
+    let gathered = |console: &Console| {
+        let effects = console.effects.iter();
+        effects.filter(|name| name.starts_with("Report")).count()
+    };
+    console.keys("e").poll(incident());
+    assert_eq!(gathered(&console), 1);
+    console.poll(healthy());
+    console.poll(healthy());
+    assert_eq!(gathered(&console), 2);
 }
