@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the figures of docs/about/measured.md, and prints them as Markdown.
 
-Needs Linux, Python 3.10, psql and a PostgreSQL installation, from which it starts a temporary server. The
+Needs Linux, Python 3.10, tmux, psql and a PostgreSQL installation, from which it starts a temporary server. The
 providers are mocks on the loopback interface. hookrecon is installed from PyPI into the folder `target`.
 """
 

@@ -17,6 +17,7 @@ from urllib.parse import urlencode
 
 sys.dont_write_bytecode = True
 
+from at_console import end_incident
 from server import temporary_server
 from service import APPLY, Bench, Figures, psql, require, table
 from shop import COST_COLUMNS, Result, Shop, choose_incident, open_shop, recent_sales
@@ -108,10 +109,20 @@ class Incident:
                 self.record("the approval: `resume --approve`", lambda: service.run_json(*approve))
             seconds += self.seconds
         self.record("the run: `resume --apply`", lambda: service.run_json(*apply))
-        finished = "status = 'paid' AND stripe_id = replace(id, 'payment-', 'pi_')"
-        left = service.sql(f"SELECT count(*) FROM payments WHERE ({finished}) IS NOT TRUE")
-        require(left == "0", f"{left} payments were not finished")
+        self.require_all_finished()
         return seconds + self.seconds
+
+    def resume_at_console(self) -> None:
+        def record(label: str, work: Callable[[], object]) -> object:
+            return self.record(f"in the console, {label}", work)
+
+        end_incident(self.shop.service, f"order-{self.stuck[-1]}", record)
+        self.require_all_finished()
+
+    def require_all_finished(self) -> None:
+        finished = "status = 'paid' AND stripe_id = replace(id, 'payment-', 'pi_')"
+        left = self.shop.service.sql(f"SELECT count(*) FROM payments WHERE ({finished}) IS NOT TRUE")
+        require(left == "0", f"{left} payments were not finished")
 
     def script(self) -> float:
         """Makes the payments stuck again, runs the script, and returns its seconds."""
@@ -180,6 +191,10 @@ def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
                 row[0] += ", after `check`"
             incident.report()
             rows += incident.rows
+    if "console" not in skipped:
+        with stage_incident(bench, count, "production") as incident:
+            incident.resume_at_console()
+            rows += incident.rows
     setting = f"Of {sold:,} payments in two hours, {count:,} are stuck within half an hour."
     return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratios}"
 
@@ -199,7 +214,9 @@ def main() -> None:
     parser.add_argument(
         "--stuck", nargs="+", type=int, choices=SALES_PER_SECOND, default=[400], help="measure only these sizes"
     )
-    parser.add_argument("--skip", nargs="+", choices=["script", "check"], default=[], help="leave these parts out")
+    parser.add_argument(
+        "--skip", nargs="+", choices=["script", "check", "console"], default=[], help="leave these parts out"
+    )
     arguments = parser.parse_args()
     with temporary_server() as server:
         bench = Bench(str(arguments.binary.resolve()), server, small=False)
