@@ -171,7 +171,7 @@ fn cases() -> Vec<Case> {
             "refund on its way",
             vec![row("v", "ord_v")],
             vec![but(paid("v"), &[refund("pending")])],
-            ["paid_not_recorded", "wait"],
+            ["charged_once", "wait"],
         ),
         case(
             "a charge of the order that no row of ours knows",
