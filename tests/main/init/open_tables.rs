@@ -131,9 +131,19 @@ async fn refunds_that_are_not_mapped_keep_check_from_ok_until_they_are_declined(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_table_of_refunds_is_undecided_before_the_first_refund() {
+    let table = "CREATE TABLE refunds (id int PRIMARY KEY, payment_id int REFERENCES payments)";
+    let shop = healthy(table).await;
+    assert_has_lines(
+        &init(&shop.place),
+        "undecided_tables = { refunds = [\"public.refunds\"] }",
+    );
+    assert_eq!(shop.place.run(&["check"]).code, 3);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lock_in_the_row_of_an_order_is_not_dropped_silently() {
-    let lock = "ALTER TABLE orders ADD payment_lock_taken_at timestamptz;
-        UPDATE orders SET payment_lock_taken_at = created_at WHERE id = 507";
+    let lock = "ALTER TABLE orders ADD payment_lock_taken_at timestamptz";
     let shop = Shop::start(&format!("{ORDERS}; {lock}")).await;
     assert_has_lines(
         &init(&shop.place),

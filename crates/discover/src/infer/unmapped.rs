@@ -8,8 +8,9 @@ use super::payments::{Payments, columns};
 use super::proposal::OpenTable;
 use crate::sample::catalogue::Table;
 use crate::sample::place::Place;
-use crate::sample::{Missing, Sample, Sampled, row};
+use crate::sample::{Missing, Sample, Sampled};
 
+/// Refunds and locks count even if there is none today, because the first one may come with an incident.
 pub(crate) fn find(
     sample: &Sample,
     payments: &Payments,
@@ -20,31 +21,30 @@ pub(crate) fn find(
         let evidence = "some rows have a negative amount";
         open.push(OpenTable::new(&payments.table, Relation::Refunds, evidence));
     }
-    let orders = found
-        .related
-        .order
-        .as_ref()
-        .map(|order| &order.mapping.from);
-    let tested = sample.tables.iter().map(|table| {
-        if table.written == payments.table.written || Some(&table.written) == orders {
-            return locks(sample, table, found);
-        }
-        Ok(refunds(table, payments).or(events(sample, table, payments)?))
+    if found.proposal.written_records().is_none() {
+        let orders = found.related.order.iter().map(|order| &order.table);
+        open.extend(orders.chain([&payments.table]).filter_map(as_locked_rows));
+    }
+    let tables = sample.tables.iter();
+    let others = tables.filter(|table| table.written != payments.table.written);
+    let tested = others.map(|table| {
+        Ok(as_refunds(table, payments).or(as_stored_events(sample, table, payments)?))
     });
     open.extend(Missing::gather(tested)?.into_iter().flatten());
     Ok(open)
 }
 
-fn refunds(table: &Table, payments: &Payments) -> Option<OpenTable> {
-    let mut charges = payments.pairs.iter();
-    let has_refunds = charges.any(|pair| pair.charge.refunded_or_refunding_minor() > 0);
-    let evidence = "it refers to the payments, and the provider has refunded some";
-    (has_refunds && table.refers_to(&payments.table) && mentions(&table.name, &[Topic::Refund]))
-        .then(|| OpenTable::new(table, Relation::Refunds, evidence))
+fn as_refunds(table: &Table, payments: &Payments) -> Option<OpenTable> {
+    (table.refers_to(&payments.table) && mentions(&table.name, &[Topic::Refund]))
+        .then(|| OpenTable::new(table, Relation::Refunds, "it refers to the payments"))
 }
 
 /// Without a provider to ask, its stored events are the only witness of the charges.
-fn events(sample: &Sample, table: &Table, payments: &Payments) -> Sampled<Option<OpenTable>> {
+fn as_stored_events(
+    sample: &Sample,
+    table: &Table,
+    payments: &Payments,
+) -> Sampled<Option<OpenTable>> {
     if sample.charges.provider.is_some() || !mentions(&table.name, &[Topic::Webhook]) {
         return Ok(None);
     }
@@ -57,13 +57,9 @@ fn events(sample: &Sample, table: &Table, payments: &Payments) -> Sampled<Option
 }
 
 /// A service without a table of records may lock the row of the order or of the payment.
-fn locks(sample: &Sample, table: &Table, found: &DiscoveredDatabase) -> Sampled<Option<OpenTable>> {
+fn as_locked_rows(table: &Table) -> Option<OpenTable> {
     let mut columns = table.columns.iter();
-    let lock = columns.find(|column| column.is_time() && mentions(&column.name, &[Topic::Lock]));
-    let Some(lock) = lock.filter(|_| found.proposal.written_records().is_none()) else {
-        return Ok(None);
-    };
-    let is_used = !row::is_never_set(sample.newest_rows(table)?, &lock.name);
-    let evidence = format!("{} is set in some rows", lock.name);
-    Ok(is_used.then(|| OpenTable::new(table, Relation::IdempotencyKeys, evidence)))
+    let lock = columns.find(|column| column.is_time() && mentions(&column.name, &[Topic::Lock]))?;
+    let evidence = format!("{} may be a worker's lock", lock.name);
+    Some(OpenTable::new(table, Relation::IdempotencyKeys, evidence))
 }

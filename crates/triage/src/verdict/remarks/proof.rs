@@ -43,8 +43,8 @@ fn unmapped_rows(ticket: Ticket<'_, '_>) -> impl Iterator<Item = Remark> {
             UnmappedRows::Orders | UnmappedRows::Refunds => return None,
         };
         let text = format!(
-            "Check in your application whether {question}. The table that may show it is undecided, until you map \
-             or decline it with unstuck init."
+            "The table that may show whether {question} is undecided. Check that in your application, and map or \
+             decline the table with unstuck init."
         );
         Some(Remark::lead(text).needs(NextStep::Escalate).unsure())
     })
