@@ -356,3 +356,22 @@ async fn the_words_of_a_decline_are_drafted_only_for_declines() {
     assert!(text.contains(r#"started_at = "{null}""#), "{text}");
     assert_eq!(service.rehearse(0)["writes"]["fail"], score(2, 2));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_words_of_a_decline_in_a_response_or_a_fixed_list_are_only_for_declines() {
+    let columns = r#"CREATE TYPE cause AS ENUM ('card_declined', 'fraud');
+        ALTER TABLE payments ADD failure_type cause, ADD response jsonb;
+        UPDATE payments SET failure_type = 'card_declined',
+          response = '{"message": "Your card was declined.", "result": "Payment failed"}' WHERE status = 'failed'"#;
+    let service = Service::start(columns, "").await;
+    service.set_up();
+    let text = configuration(&service.place);
+    for drafted in [
+        "THEN NULL ELSE 'card_declined' END",
+        "THEN {reason} ELSE 'Your card was declined.' END",
+        r#"result = "Payment failed""#,
+    ] {
+        assert!(text.contains(drafted), "{drafted} in {text}");
+    }
+    assert_eq!(service.rehearse(0)["writes"]["fail"], score(2, 2));
+}

@@ -117,7 +117,7 @@ async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
         # idempotency_keys = { state = "finished", recovery_point = "finished", locked_until = "{null}", locked_by = "{null}", http_status = 201, response = { cents = "{amount_minor}", email = "{payment.email}", greeting = "{FILL_IN}", live = false, order = "{order}", payment = { charge = "{ref}", id = "{payment}" }, seats = "{FILL_IN}", self = "/payments/{payment}", status = "paid" }, finished_at = "{now}" }
         # payments = { status = "paid", psp_reference = "{ref}", card_last4 = "{FILL_IN}", updated_at = "{now}" }
         # insert.outbox = { id = "{uuid}", aggregate_id = "{payment}", event_type = "payment.succeeded", payload = { order_id = "{order}" } }
-        # idempotency_keys = { state = "finished", recovery_point = "finished", locked_until = "{null}", locked_by = "{null}", http_status = 402, response = { error = { code = "{reason}", message = "Your card was declined." } }, finished_at = "{now}" }
+        # idempotency_keys = { state = "finished", recovery_point = "finished", locked_until = "{null}", locked_by = "{null}", http_status = 402, response = { error = { code = "{reason}", message = { sql = "CASE WHEN {reason} IN ('not_charged', 'reversed') THEN {reason} ELSE 'Your card was declined.' END" } } }, finished_at = "{now}" }
         # payments = { status = "declined", psp_reference = "{ref}", failure_reason = "{reason}", updated_at = "{now}" }"#,
     );
     for data in [

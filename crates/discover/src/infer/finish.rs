@@ -2,6 +2,7 @@
 //!
 //! Pure. No value of a row is copied unless it is a status word, a response code, or fixed wording (see `template`).
 
+mod decline;
 mod events;
 mod order;
 pub(crate) mod proposal;

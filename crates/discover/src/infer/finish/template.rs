@@ -19,9 +19,9 @@ use rehearsal::value::{
 use serde_json::value::Index;
 use serde_json::{Map, Value};
 
-use super::{Example, FILL_IN_MARKER, sql};
+use super::{Example, FILL_IN_MARKER, decline, sql};
 use crate::DiscoveredDatabase;
-use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, quote_sql_literal};
+use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
 
 /// The words of a service's fixed messages and URL paths, beside its statuses and the terms of payments.
@@ -150,6 +150,16 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             return template_for_time_offset(samples).unwrap_or(fallback.into());
         }
         let path = [column.name.as_str()];
+        // A column with fixed values would refuse the word that `{reason}` has for a payment that nobody declined.
+        if (column.labels.is_some() || !column.checks.is_empty())
+            && let Some(words) = self.words_of_decline(&path, samples)
+            && is_word_from_code(words)
+        {
+            if column.required {
+                return FILL_IN_MARKER.into();
+            }
+            return decline::only_for_declines(words, "NULL");
+        }
         // `[finish]` converts a document for a text or bytea column by itself.
         if let Some(DocumentEncoding::Json | DocumentEncoding::Bytes) =
             common_json_encoding(samples)
@@ -358,27 +368,25 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             }
             Value::Null | Value::Array(_) | Value::Object(_) => false,
         };
-        may_be_copied.then(|| self.only_for_declines(path, &first.value))
+        may_be_copied.then(|| match self.words_of_decline(path, samples) {
+            Some(words) => decline::only_for_declines(words, "{reason}"),
+            None => first.value.clone(),
+        })
     }
 
-    /// `fail` also ends payments that nobody has declined, and their rows must not give a decline as the reason.
-    fn only_for_declines(&self, path: &[&str], value: &Value) -> Value {
-        let payments = self.found.mapped_payments_table();
-        let column = payments.and_then(|(table, _)| table.column(path.first()?));
-        let is_free_reason = column.is_some_and(|column| {
-            mentions(&column.name, &[Topic::Reason])
-                && column.labels.is_none()
-                && column.checks.is_empty()
-        });
-        match value.as_str() {
-            Some(text) if is_free_reason && self.step == RehearsedRecoveryStep::Fail => {
-                sql::sql_expression_value(&format!(
-                    "CASE WHEN {{reason}} IN ('not_charged', 'reversed') THEN {{reason}} ELSE {} END",
-                    quote_sql_literal(text)
-                ))
-            }
-            Some(_) | None => value.clone(),
-        }
+    /// Returns the text that all examples of `fail` have here, if it is true only of a decline.
+    fn words_of_decline<'s>(
+        &self,
+        path: &[&str],
+        samples: &'s [ExampleValue<'_>],
+    ) -> Option<&'s str> {
+        let text = samples.first()?.value.as_str()?;
+        let is_shared = samples.iter().all(|sample| sample.value == text);
+        (self.step == RehearsedRecoveryStep::Fail
+            && is_shared
+            && !is_media_type_or_safe_header(path, text)
+            && decline::explains_failure(path, text))
+        .then_some(text)
     }
 
     /// Returns the template for a fixed text around an id, such as `/payments/{payment}` or `order:{order}`.
