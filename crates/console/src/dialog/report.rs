@@ -28,6 +28,8 @@ pub struct ReportDialog {
     as_of: Instant,
     /// The keys of the alarms that this snapshot raised.
     alarms: BTreeSet<String>,
+    /// The alarms that have ended since the dialog was opened.
+    ended: BTreeSet<String>,
     stage: Stage,
     from: usize,
 }
@@ -45,6 +47,7 @@ impl ReportDialog {
         let dialog = Self {
             as_of: snapshot.db_now,
             alarms: alarm_keys(data),
+            ended: BTreeSet::new(),
             stage: Stage::Reading(None),
             from: 0,
         };
@@ -56,13 +59,16 @@ impl ReportDialog {
         (dialog, effect)
     }
 
-    /// Gathers the report again if an alarm has begun or ended, as one does just after a resume.
+    /// Gathers the report again if an alarm has begun or ended, as one does just after a resume. An alarm that
+    /// has come back stays in the report, or a long report would never finish beside one that comes and goes.
     pub(crate) fn on_poll(&mut self, data: &ConsoleData) -> Option<Effect> {
-        if self.alarms == alarm_keys(data) {
+        let raised = alarm_keys(data);
+        let ended = &self.ended | &(&self.alarms - &raised);
+        if raised.is_subset(&self.alarms) && ended == self.ended {
             return None;
         }
         let (dialog, gather) = Self::open(data, data.snapshot()?);
-        *self = dialog;
+        *self = Self { ended, ..dialog };
         Some(gather)
     }
 

@@ -87,4 +87,9 @@ fn a_report_is_gathered_again_when_its_alarms_end() {
     console.poll(healthy());
     console.poll(healthy());
     assert_eq!(gathered(&console), 2);
+    for _ in 0..3 {
+        console.poll(incident());
+        console.poll(healthy());
+    }
+    assert_eq!(gathered(&console), 3);
 }
