@@ -11,7 +11,7 @@ use payments::time::{Instant, Seconds};
 const SAMPLE_RETENTION: Seconds = Seconds(86_400);
 
 /// A count is falling if it was higher within this time.
-const RECENT: Seconds = Seconds(600);
+const PEAK_LOOKBACK: Seconds = Seconds(600);
 
 /// The counts of one signal, such as stuck records. Of a run of equal counts, only the first and the last are kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -53,7 +53,7 @@ impl SignalCountHistory {
         self.samples
             .iter()
             .copied()
-            .filter(|(at, _)| *at >= RECENT.before(*last))
+            .filter(|(at, _)| *at >= PEAK_LOOKBACK.before(*last))
             .max_by_key(|(at, value)| (*value, *at))
             .filter(|(_, peak)| peak > now)
     }

@@ -11,6 +11,15 @@ use serde_json::Value;
 
 use crate::history::SampledRow;
 
+/// A string or a number as PostgreSQL would write it.
+pub fn scalar_text(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
 /// The encoding in which a column value stores a JSON document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DocumentEncoding {

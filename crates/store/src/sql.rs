@@ -6,3 +6,5 @@ pub(crate) mod error;
 pub(crate) mod operator_role;
 pub mod reading;
 pub(crate) mod working_set;
+
+pub use error::quote_identifier;

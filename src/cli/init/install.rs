@@ -8,6 +8,7 @@ use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
 use store::options::StoreOptions;
 use store::schema::install::{read_logins, stored_environment};
+use store::sql::quote_identifier;
 
 use super::ask::typed::parse_money;
 use super::ask::{PromptInputReader, SKIP, parse_yes_or_no};
@@ -135,7 +136,7 @@ impl Request<'_> {
             if !logins.iter().any(|login| login == user) {
                 return Err(format!(
                     "There is no such user. The owner can make one with CREATE ROLE {} LOGIN PASSWORD '...'.",
-                    quote_sql_identifier(user)
+                    quote_identifier(user)
                 ));
             }
             Ok(user.to_owned())
@@ -275,16 +276,4 @@ pub fn suggest_approval_limit(history: &PaymentHistorySample) -> Option<Money> {
         .chars()
         .all(|letter| letter.is_ascii_uppercase());
     is_code.then(|| Money::new((usual / unit + 1).saturating_mul(unit), currency.code()))
-}
-
-pub fn quote_sql_identifier(name: &str) -> String {
-    let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase())
-        && name
-            .chars()
-            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
-    if is_plain {
-        name.to_owned()
-    } else {
-        format!("\"{}\"", name.replace('"', "\"\""))
-    }
 }

@@ -163,9 +163,10 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
             Box::pin(self.dialog(Some(shown), answers, out).correct(Line::Status)).await?;
         }
         let open = self.draft.found.proposal.open_tables.iter();
-        let relations: BTreeSet<Relation> = open.map(|table| table.relation).collect();
+        let mut relations: Vec<Relation> = open.map(|table| table.relation).collect();
         // The choice of the orders comes first, because the records may be linked through them.
-        for relation in relations.into_iter().rev() {
+        relations.sort_by_key(|relation| *relation != Relation::Orders);
+        for relation in relations {
             if self.asked.insert(relation.as_str().to_owned()) {
                 let mut dialog = self.dialog(Some(shown), answers, out);
                 Box::pin(dialog.settle_open_tables(relation)).await?;

@@ -3,8 +3,8 @@
 use config::settings::Settings;
 use discover::{DatabaseInspector, DiscoveredDatabase};
 use rehearsal::footprint::table::names_table;
+use store::sql::quote_identifier;
 
-use super::install::quote_sql_identifier;
 use super::show::print_wrapped;
 use crate::cli::out::{Failure, Out};
 
@@ -43,8 +43,8 @@ pub async fn require_visible_rows(
         for table in tables {
             out.print_line(&format!(
                 "  CREATE POLICY {} ON {table} FOR SELECT TO {} USING (true);",
-                quote_sql_identifier(&format!("unstuck_{user}")),
-                quote_sql_identifier(user)
+                quote_identifier(&format!("unstuck_{user}")),
+                quote_identifier(user)
             ));
         }
         out.print_line("");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::STATUS_LISTS;
 use crate::infer::basis::{Basis, Claim};
 use crate::sample::catalogue::{Table, in_list_sql};
 use crate::sample::row::Row;
@@ -19,18 +20,11 @@ pub const ASSUMED_LEASE_DURATION: &str = "15m";
 /// when a payment and its idempotency record store the key in different forms.
 pub const IDEMPOTENCY_KEY_SQL_FIELD: &str = "record.key";
 
-/// The fields of a table mapping whose values are status values or settings, and not the names of columns.
+/// Beside [`STATUS_LISTS`], the fields of a table mapping whose values are statuses or settings, and not columns.
 const NON_COLUMN_MAPPING_FIELDS: &[&str] = &[
-    "created",
-    "open",
-    "unknown",
-    "succeeded",
-    "refunded",
-    "failed",
     "in_progress",
     "done",
     "paid",
-    "not_named",
     "amount_unit",
     "order_paid",
     "time_zone",
@@ -300,6 +294,7 @@ impl ProposedTableMapping {
     pub(crate) fn field_mapped_to_column(&self, column: &str) -> Option<&'static str> {
         self.entries
             .iter()
+            .filter(|entry| !STATUS_LISTS.contains(&entry.role))
             .filter(|entry| !NON_COLUMN_MAPPING_FIELDS.contains(&entry.role))
             .find(|entry| {
                 entry

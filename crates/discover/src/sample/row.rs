@@ -2,6 +2,7 @@
 
 use payments::time::Instant;
 use rehearsal::value::StoredTime;
+pub(crate) use rehearsal::value::scalar_text;
 use std::collections::BTreeSet;
 
 use serde::de::DeserializeOwned;
@@ -9,15 +10,6 @@ use serde_json::{Map, Value};
 
 /// The values of a row by column name.
 pub(crate) type Row = Map<String, Value>;
-
-/// A string or a number as PostgreSQL would write it.
-pub(crate) fn scalar_text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Number(number) => Some(number.to_string()),
-        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
-    }
-}
 
 /// Like [`scalar_text`], but a boolean is a text too, and the empty text is none.
 pub(crate) fn text(value: &Value) -> Option<String> {

@@ -116,7 +116,9 @@ fn pair_last_row_with_last_charge(purchase: &Purchase, entries: &mut [Entry]) {
         return;
     };
     // Where each row is a purchase of its own, the pair would hide that the charge may repeat another row's.
-    if purchase.terms.payments_per_order == PaymentsPerOrder::Several && has_twin(entry, entries) {
+    if purchase.terms.payments_per_order == PaymentsPerOrder::Several
+        && may_repeat_another_charge(entry, entries)
+    {
         return;
     }
     let times = row.created_at.zip(entry.charge.made_at());
@@ -129,7 +131,7 @@ fn pair_last_row_with_last_charge(purchase: &Purchase, entries: &mut [Entry]) {
 }
 
 /// Whether another charge of the purchase has kept the same amount, within the time of one purchase's attempts.
-fn has_twin(entry: &Entry, entries: &[Entry]) -> bool {
+fn may_repeat_another_charge(entry: &Entry, entries: &[Entry]) -> bool {
     let others = entries.iter().filter(|other| other.index != entry.index);
     let mut kept = others.filter(|other| other.is_counted() && other.charge.holds_money());
     kept.any(|other| {

@@ -5,13 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use super::names::scalar_text;
 use super::next_statement::{SOON_AFTER, is_stamp};
 use super::search::{Matches, SEVERAL};
 use super::table::{Column, Row, Table};
 use super::witness::Witness;
 use crate::history::RehearsedRecoveryStep;
-use crate::value::StoredTime;
+use crate::value::{StoredTime, scalar_text};
 
 pub(super) struct CheckoutRows<'s> {
     pub table: &'s Table,

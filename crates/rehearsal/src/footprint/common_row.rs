@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use chrono::TimeDelta;
 use payments::time::Instant;
 
-use super::names::{Subject, scalar_text};
+use super::names::Subject;
 use super::next_statement::{JUST_AFTER, is_counter, is_stamp};
 use super::search::{Matches, SEVERAL};
 use super::table::{Column, Row, Table};
 use super::witness::Witness;
 use crate::changes::is_last_change_name;
 use crate::history::RehearsedRecoveryStep;
-use crate::value::StoredTime;
+use crate::value::{StoredTime, scalar_text};
 
 /// How far the time of a parent row may be from that of the finish, if it has a transaction of its own.
 const NEXT_MOMENT: TimeDelta = TimeDelta::seconds(1);

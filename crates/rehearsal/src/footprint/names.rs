@@ -7,6 +7,7 @@ use crate::history::{
     PaymentHistorySample, PaymentOperationRowKind, SampledPaymentOperation, SampledRow,
     UnfinishedOperation,
 };
+use crate::value::scalar_text;
 
 /// A number with fewer digits may be any table's row number.
 const MIN_DISTINCTIVE_DIGITS: usize = 10;
@@ -262,14 +263,6 @@ fn own_names(
         })
     };
     ids.into_iter().filter_map(name).collect()
-}
-
-pub(super) fn scalar_text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Number(number) => Some(number.to_string()),
-        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
-    }
 }
 
 /// Calls `found` with every part of a cell that may be an id: the value, the values of a document, and the words of a

@@ -9,13 +9,13 @@ use std::ops::RangeInclusive;
 
 use payments::time::Instant;
 
-use super::names::{Name, Subject, names_in_row, scalar_text};
+use super::names::{Name, Subject, names_in_row};
 use super::search::{Matches, SEVERAL};
 use super::table::{Column, Kind, Row, Table};
 use super::witness::Witness;
 use crate::changes::is_last_change_name;
 use crate::history::{PaymentHistorySample, RehearsedRecoveryStep};
-use crate::value::StoredTime;
+use crate::value::{StoredTime, scalar_text};
 
 /// The distances from a finish, in transactions, at which a row that the payment refers to is suspect. Other sessions
 /// take ids in between.

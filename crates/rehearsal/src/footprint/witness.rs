@@ -3,11 +3,12 @@
 use chrono::TimeDelta;
 use payments::time::Instant;
 
-use super::names::{Name, names_of_finished, names_of_unfinished, scalar_text};
+use super::names::{Name, names_of_finished, names_of_unfinished};
 use super::table::Table;
 use crate::changes::InferredColumnChanges;
 use crate::crash::KeptOrLostInCrash;
 use crate::history::{PaymentHistorySample, PaymentOperationRowKind, RehearsedRecoveryStep};
+use crate::value::scalar_text;
 
 /// How far apart the transactions of one finish may be.
 pub(super) const FINISH_SPREAD: TimeDelta = TimeDelta::seconds(10);

@@ -125,10 +125,12 @@ pub(crate) fn add_grant_advice(error: StoreError, role: &str, operator_role: &st
     }
 }
 
-fn quote_identifier(name: &str) -> String {
-    let plain = name
-        .chars()
-        .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
+/// Quotes a name for a statement that a person will run, unless it is a plain lower-case word.
+pub fn quote_identifier(name: &str) -> String {
+    let plain = name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
     if plain {
         name.to_owned()
     } else {
