@@ -11,7 +11,7 @@ use payments::time::Seconds;
 use pgconnect::ConnectionPoolingMode;
 use reconcile::rule::{RuleCheckCoverage, RuleState};
 use sqlx::Executor;
-use store::options::QueryCheck;
+use store::options::{QueryCheck, StoreOptions};
 use store::watch::background::BackgroundWorkOutcome;
 
 use crate::support::cluster;
@@ -116,6 +116,22 @@ async fn the_rules_begin_at_compare_back_and_only_an_audit_reads_older_finished_
         state(&before, "I1")
     );
     assert_eq!(violated(&audited(&short_window).await), ["I1"]);
+}
+
+#[tokio::test]
+async fn a_login_without_access_to_the_schema_does_not_try_each_guarded_function() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    let login = ground.database.create_login("reader", &[]).await.unwrap();
+    let options = StoreOptions::new(ground.database.login_options(&login));
+    let server = ServiceStore::new(options).connect().await.unwrap();
+    assert!(server.read_only.is_some());
+    if let Ok(log) = cluster::shared().await.statement_log_path() {
+        let log = std::fs::read_to_string(log).unwrap();
+        let database = format!("db={} ", ground.database.name());
+        let lines = log.lines().filter(|line| line.contains(&database));
+        let refusals = lines.filter(|line| line.contains("permission denied for schema unstuck"));
+        assert!((1..8).contains(&refusals.count()));
+    }
 }
 
 #[tokio::test]

@@ -7,7 +7,9 @@ use monitor::store_error::StoreError;
 use sqlx::Row as _;
 use sqlx::postgres::PgRow;
 
-use super::request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
+use super::request::{
+    PrefetchRequests, StatementExecutionMode, StatementRequest, TransactionAfterPrefetch,
+};
 use super::script::{BatchStatementKind, RequestBatchBuilder};
 use super::{ReadOnlyConnection, ReadTransactionState, time_until_deadline};
 use crate::sql::batch::StatementBatchResponse;
@@ -121,6 +123,8 @@ impl ReadOnlyConnection {
                     rows,
                     took,
                 });
+                // A login without access would fail each of these, at several round trips each, and only the first matters.
+                waiting.retain(|request| request.wanted != StatementExecutionMode::Validity);
             }
             (StatementBatchFailureStage::Request, None) if !is_connection_lost(&error) => {
                 self.roll_back(&what).await;
