@@ -90,6 +90,7 @@ class Incident:
         result, cost = self.shop.measure(work)
         self.seconds = time.monotonic() - started
         self.rows.append([label, *cost])
+        print(label, *cost, sep=" | ", file=sys.stderr)
         return result
 
     def resume(self, kind: str) -> float:

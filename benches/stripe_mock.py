@@ -6,6 +6,7 @@ import re
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from fractions import Fraction
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -150,14 +151,15 @@ class Handler(BaseHTTPRequestHandler):
         status, document = self.server.respond_to(url.path, dict(parse_qsl(url.query)))
         body = json.dumps(document).encode()
         time.sleep(max(0, due - time.monotonic()))
-        try:
-            self.send_response(status)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-        except ConnectionError:
-            self.close_connection = True  # The client no longer needed this page.
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):  # The client no longer needed this page.
+            super().handle()
 
     def log_message(self, format: str, *arguments: object) -> None:
         pass
