@@ -7,6 +7,7 @@ use ratatui::layout::Rect;
 
 use crate::data::latest_poll::DataFreshness;
 use crate::data::{ApproverConsoleAvailability, ConsoleData, WriteMode};
+use crate::dialog::Dialog;
 use crate::dialog::plan::PlanDialog;
 use crate::drill::coach::coach_hint;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand};
@@ -83,8 +84,9 @@ pub(crate) fn draw_with_regions(model: &Model, frame: &mut Frame<'_>, now: Now) 
         }
         canvas.set_overlay_style(None);
     }
-    if model.dialog.is_some() && page.room < LayoutSize::Preview {
-        // In a narrow window, fragments of the screen around the dialog would only distract.
+    let is_table = matches!(model.dialog, Some(Dialog::Statement(_)));
+    if is_table || (model.dialog.is_some() && page.room < LayoutSize::Preview) {
+        // Around a dialog that takes most of the window, fragments of the screen would only distract.
         canvas.clear(page.body, StyleRole::Normal);
         canvas.regions = Regions::default();
     }
