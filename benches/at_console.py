@@ -79,6 +79,12 @@ def approve(service: Service, record: Record) -> None:
         record("the approval", lambda: console.press("Enter", r"\[3 Result\][\s\S]*Enter close"))
 
 
+def open_closed_report(console: Console) -> None:
+    """Opens the report again for as long as it says that the first comparison has not ended."""
+    while console.press("e", r"Status +Closed|not ended yet")[0] == "not ended yet":
+        console.press("Escape", "q quit")
+
+
 def end_incident(service: Service, order: str, record: Record) -> None:
     """Resumes every stuck payment in production, and then opens a ticket about `order` and the report."""
     with open_console(service) as console:
@@ -92,7 +98,8 @@ def end_incident(service: Service, order: str, record: Record) -> None:
         approve(service, record)
         record("the run, which starts by itself", lambda: console.wait_for("ok DONE"))
         console.press("Escape", "q quit")
-        record("the report: `e`", lambda: console.press("e", r"Status +Closed"))
+        record("the rest of the first listing", lambda: console.wait_for("last 72 h compared"))
+        record("the report: `e`", lambda: open_closed_report(console))
         console.press("Escape", "q quit")
         console.type(f"7{order}")
         record("a ticket", lambda: console.press("Enter", "CHARGED ONCE"))
