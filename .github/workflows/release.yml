@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - name: the tag names the version in Cargo.toml
         run: |
           package_id=$(cargo pkgid --locked -p unstuck)
@@ -51,7 +51,7 @@ jobs:
           apt-get update && apt-get install -y gh jq python3
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
         with: { targets: '${{ matrix.target }}' }
       - name: collect the licences of the crates
         run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt
@@ -96,7 +96,7 @@ jobs:
           apt-get update && apt-get install -y gh jq python3
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
       - run: .ci/package
       - name: attach both packages and their checksums to the release
         run: |
@@ -120,7 +120,7 @@ jobs:
     runs-on: ${{ matrix.os }}
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@1.95.0
+      - uses: dtolnay/rust-toolchain@1.100.1
         with: { targets: '${{ matrix.target }}' }
       - name: collect the licences of the crates
         run: mkdir -p target && .ci/licences '${{ matrix.target }}' >target/licences-of-crates.txt

@@ -97,7 +97,7 @@ fn group_commands_by_task(command: Command) -> Command {
             .iter()
             .filter_map(|name| command.find_subcommand(name))
         {
-            let about = one.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = one.get_about().map_or_default(ToString::to_string);
             // The command's own help has the rest of the sentence.
             let summary = about.split([';', ',']).next().unwrap_or_default();
             let _ = writeln!(

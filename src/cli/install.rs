@@ -460,7 +460,7 @@ mod tests {
         let console =
             |name: &str| (name == "UNSTUCK_DATABASE_URL").then(|| "postgres://x".to_owned());
         for odd in [None, Some("x'; SELECT 1"), Some("PROD")] {
-            assert!(matches!(
+            std::assert_matches!(
                 apply_install_script(
                     &args(true),
                     &args_with_environment(odd),
@@ -470,7 +470,7 @@ mod tests {
                 )
                 .await,
                 Err(InstallError::NoName)
-            ));
+            );
         }
         let none = apply_install_script(
             &args(true),
@@ -480,7 +480,7 @@ mod tests {
             &mut out,
         )
         .await;
-        assert!(matches!(none, Err(InstallError::NoAddress)));
+        std::assert_matches!(none, Err(InstallError::NoAddress));
         let odd = |_: &str| Some("mysql://me:hunter2@x".to_owned());
         let error = apply_install_script(
             &args(true),

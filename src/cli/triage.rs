@@ -72,8 +72,7 @@ pub async fn run(
     let args = &gather::with_lookup_in_terminal(args, all);
     let languages = all
         .first()
-        .map(|settings| settings.team.languages.clone())
-        .unwrap_or_default();
+        .map_or_default(|settings| settings.team.languages.clone());
     let language = languages
         .find_by_code(&args.language)
         .map_err(Failure::with_not_known_exit_code)?;

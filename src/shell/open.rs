@@ -79,8 +79,7 @@ pub(crate) async fn run_consoles(
             fleet
                 .consoles
                 .get(place)
-                .map(|model| model.data.attention)
-                .unwrap_or_default(),
+                .map_or_default(|model| model.data.attention),
         );
         let observer = observer.with_console_display_details();
         // Support asks about one customer, so only the on-call console looks up the open payments in the background.

@@ -174,8 +174,7 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
     let ticket = report
         .ticket
         .as_ref()
-        .map(|ticket| format!(" {ticket}"))
-        .unwrap_or_default();
+        .map_or_default(|ticket| format!(" {ticket}"));
     let mut page = Document::new(format!("Incident report{ticket}: {}", report.environment));
     for (label, text) in masked_summary(report, &mut masks) {
         page.add_labelled_value(label, text);

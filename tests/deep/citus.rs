@@ -272,7 +272,7 @@ async fn decide(store: &ServiceStore, order: &str) {
     let id = record_of(store, order).await;
     found_paid(store, &id).await;
     let outcome = act(store, &id, RequestedAction::Resume).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
 }
 
 async fn take(service: &mut PgConnection, key: &str) -> String {
@@ -309,7 +309,7 @@ async fn a_decision_is_stored_taken_and_closed() {
     citus.install().await;
     let store = citus.store();
     let noted = act(&store, &first, RequestedAction::Note).await;
-    assert!(matches!(noted, Outcome::Done { .. }), "{noted:?}");
+    std::assert_matches!(noted, Outcome::Done { .. });
 
     // Though the mapping has [finish], the rows are left to the service.
     decide(&store, "order-a").await;
@@ -358,7 +358,7 @@ async fn a_decision_is_stored_taken_and_closed() {
         .run("UPDATE requests SET lease_end = now() + interval '1 hour' WHERE token = 'd'")
         .await;
     let outcome = store.execute_guarded_change(armed).await;
-    assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Conflict { .. });
     let live = "SELECT c.why FROM unstuck.target_of('acme', 'd', NULL) t, \
         unstuck.check_record(jsonb_build_object('version', t.version), t) c";
     assert!(
@@ -374,10 +374,7 @@ async fn a_decision_is_stored_taken_and_closed() {
         .run("UPDATE charges SET order_no = 'order-e' WHERE id = 1000")
         .await;
     let outcome = store.execute_guarded_change(armed).await;
-    assert!(
-        matches!(&outcome, Outcome::Refused { why } if why.contains("already paid")),
-        "{outcome:?}"
-    );
+    std::assert_matches!(&outcome, Outcome::Refused { why } if why.contains("already paid"));
     assert_eq!(
         value(&mut citus.admin, "SELECT count(*) FROM unstuck.decision").await,
         "3"

@@ -114,10 +114,10 @@ async fn with_the_systems_programs_hidden_the_bundled_server_runs_and_says_so() 
         .await,
         42
     );
-    assert!(matches!(
+    std::assert_matches!(
         cluster.server_source(),
         PostgresServerSource::Bundled { .. }
-    ));
+    );
     assert!(
         cluster
             .server_source()
@@ -138,14 +138,8 @@ async fn a_server_of_somebody_is_worked_on_only_in_databases_of_our_own() {
     })
     .await
     .unwrap();
-    assert!(matches!(
-        guest.server_source(),
-        PostgresServerSource::Server { .. }
-    ));
-    assert!(matches!(
-        guest.kill_with_sigkill(),
-        Err(ClusterError::NotOurs)
-    ));
+    std::assert_matches!(guest.server_source(), PostgresServerSource::Server { .. });
+    std::assert_matches!(guest.kill_with_sigkill(), Err(ClusterError::NotOurs));
     let mut database = guest.create_database("guest").await.unwrap();
     let login = database
         .create_login("guest", &["pg_read_all_data"])

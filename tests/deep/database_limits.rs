@@ -119,10 +119,7 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
     let outcome = act(&store, &id, RequestedAction::Note).await;
     let says =
         |why: &str| why.contains("No connection is free") && why.contains("Nothing was sent");
-    assert!(
-        matches!(&outcome, Outcome::Refused { why } if says(why)),
-        "{outcome:?}"
-    );
+    std::assert_matches!(&outcome, Outcome::Refused { why } if says(why));
     assert_eq!(
         store
             .poll()
@@ -141,10 +138,10 @@ async fn with_no_connection_left_an_open_console_reads_on_and_sends_nothing() {
         0,
     )
     .await;
-    assert!(matches!(
+    std::assert_matches!(
         act(&store, &id, RequestedAction::Note).await,
         Outcome::Done { .. }
-    ));
+    );
 }
 
 #[tokio::test]
@@ -161,18 +158,15 @@ async fn a_full_disk_of_the_server_refuses_the_action_and_leaves_no_intent_open(
     let says = |why: &str| {
         why.contains("the server's disk is full") && why.contains("Nothing was changed")
     };
-    assert!(
-        matches!(&outcome, Outcome::Refused { why } if says(why)),
-        "{outcome:?}"
-    );
+    std::assert_matches!(&outcome, Outcome::Refused { why } if says(why));
     let log =
         "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE scope = 'acme'";
     assert_eq!(ground.text(log).await, "intent outcome");
     std::fs::rename(&aside, &notes).unwrap();
-    assert!(matches!(
+    std::assert_matches!(
         act(&store, &id, RequestedAction::Note).await,
         Outcome::Done { .. }
-    ));
+    );
     assert_eq!(
         ground
             .text("SELECT bool_and(intact AND follows)::text FROM unstuck.log_check")

@@ -318,10 +318,10 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     );
     let rendered = screen.rendered();
     assert!(rendered.contains("NOT KNOWN"), "{rendered}");
-    assert!(matches!(
+    std::assert_matches!(
         screen.freshness(),
         DataFreshness::Fresh(_) | DataFreshness::Ageing(_)
-    ));
+    );
     locked.rollback().await.unwrap();
     screen
         .until("known again", |model| stuck(model) == Some(1))

@@ -51,10 +51,7 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connecti
         .await
         .unwrap();
     let found = store.search_payments(&SearchTerm::Id("x".to_owned())).await;
-    assert!(
-        matches!(found, Err(StoreError::TimedOut { .. })),
-        "{found:?}"
-    );
+    std::assert_matches!(found, Err(StoreError::TimedOut { .. }));
     let busy = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'unstuck' AND state = 'active'";
     let cancelled = async {
         while ground.number(busy).await > 0 {
@@ -120,15 +117,9 @@ async fn a_frozen_server_costs_a_poll_its_time_and_no_more() {
     }
     cluster.freeze_server().await.unwrap();
     let frozen = store.poll().await;
-    assert!(
-        matches!(frozen, Err(StoreError::TimedOut { .. })),
-        "{frozen:?}"
-    );
+    std::assert_matches!(frozen, Err(StoreError::TimedOut { .. }));
     let still = store.poll().await;
-    assert!(
-        matches!(still, Err(StoreError::Unreachable { .. })),
-        "{still:?}"
-    );
+    std::assert_matches!(still, Err(StoreError::Unreachable { .. }));
     cluster.unfreeze_server().unwrap();
     let mut back = store.poll().await;
     for _ in 0..20 {
@@ -147,14 +138,8 @@ async fn a_server_killed_and_restarted_is_found_again() {
     let store = ground.store();
     store.poll().await.unwrap();
     cluster.kill_with_sigkill().unwrap();
-    assert!(matches!(
-        store.poll().await,
-        Err(StoreError::Unreachable { .. })
-    ));
-    assert!(matches!(
-        store.poll().await,
-        Err(StoreError::Unreachable { .. })
-    ));
+    std::assert_matches!(store.poll().await, Err(StoreError::Unreachable { .. }));
+    std::assert_matches!(store.poll().await, Err(StoreError::Unreachable { .. }));
     cluster.restart().await.unwrap();
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), Some(2));
 }

@@ -69,7 +69,7 @@ fn the_instrument_sees_the_line_discipline_and_the_end() {
     assert_eq!(pty.line(), raw);
     assert_ne!(raw, Line::COOKED);
     pty.signal(Signal::SIGTERM);
-    assert!(matches!(pty.wait_exit(), Ended::Signal(_)));
+    std::assert_matches!(pty.wait_exit(), Ended::Signal(_));
 }
 
 #[test]

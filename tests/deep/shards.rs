@@ -273,7 +273,7 @@ async fn work_on(options: &StoreOptions) -> RecordId {
     );
     for request in [RequestedAction::Note, RequestedAction::Escalate] {
         let outcome = act(&store, &id, request).await;
-        assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+        std::assert_matches!(outcome, Outcome::Done { .. });
     }
     let later = ServiceStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
@@ -402,7 +402,7 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
     options.mapping = Some(Arc::new(mapping));
     let id = Box::pin(work_on(&options)).await;
     let outcome = act(&ServiceStore::new(options), &id, RequestedAction::Resume).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     assert_eq!(
         ground
             .text("SELECT payment_id FROM unstuck.recoverer_decisions()")
@@ -480,7 +480,7 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
         ServiceRowWriteSupport::Impossible
     );
     let outcome = store.execute_guarded_change(armed).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     let waiting = "SELECT payment_id FROM unstuck.recoverer_decisions()";
     assert_eq!(ground.text(waiting).await, "P-102");
     let status = "SELECT status FROM payments WHERE id = 'P-102'";
@@ -555,9 +555,8 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
         .find(|report| report.rule.id == "I13")
         .unwrap()
         .state;
-    assert!(
-        matches!(sagas, RuleState::Off { why } if why.contains("support the statement: complex joins")),
-        "{sagas:?}"
+    std::assert_matches!(
+        sagas, RuleState::Off { why } if why.contains("support the statement: complex joins")
     );
     assert!(
         snapshot

@@ -283,7 +283,7 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         RequestedAction::Note,
     )
     .await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     server.close().await.unwrap();
 }
 
@@ -329,7 +329,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
         RequestedAction::Note,
     )
     .await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
 }
 
 #[tokio::test]

@@ -148,7 +148,7 @@ fn a_demo_that_is_killed_leaves_no_server_and_no_folder() {
     let place = DemoFolder::new();
     let mut pty = open(&place);
     pty.signal(Signal::SIGKILL);
-    assert!(matches!(pty.wait_exit(), Ended::Signal(_)));
+    std::assert_matches!(pty.wait_exit(), Ended::Signal(_));
     place.assert_nothing_left();
 }
 

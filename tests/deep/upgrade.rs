@@ -67,7 +67,7 @@ async fn a_schema_of_0_1_is_upgraded_and_its_chain_goes_on() {
         "the old lookup is still there"
     );
     let outcome = act(&store, &id, RequestedAction::Resume).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     assert!(ground.text(chain).await.starts_with(&format!("{before} ")));
     let verified = place.run(&["audit", "verify"]);
     assert_eq!(verified.code, 0, "{verified:?}");

@@ -248,10 +248,7 @@ async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePag
         clock::now(),
     );
     while let Some(effect) = wished.pop() {
-        assert!(
-            matches!(effect, Effect::Open(_) | Effect::Ticket(_)),
-            "{effect:?}"
-        );
+        std::assert_matches!(effect, Effect::Open(_) | Effect::Ticket(_));
         let read = console.answer(effect).await;
         wished.extend(update(&mut model, read, clock::now()));
     }

@@ -41,12 +41,12 @@ async fn a_database_we_did_not_make_is_refused() {
     let other = fresh_database("other").await;
     let mut wrong = other.admin_options().connect().await.unwrap();
     let refused = ours.verify_ownership_marker(&mut wrong).await.unwrap_err();
-    assert!(matches!(refused, ClusterError::ForeignDatabase(name) if name == other.name()));
+    std::assert_matches!(refused, ClusterError::ForeignDatabase(name) if name == other.name());
     let mut unmarked = shared().await.admin_options().connect().await.unwrap();
-    assert!(matches!(
+    std::assert_matches!(
         ours.verify_ownership_marker(&mut unmarked).await,
         Err(ClusterError::ForeignDatabase(_))
-    ));
+    );
 }
 
 #[tokio::test]
@@ -72,10 +72,10 @@ async fn a_copy_has_what_its_template_has_and_a_marker_of_its_own() {
         7
     );
     copy.verify_ownership_marker(&mut inside).await.unwrap();
-    assert!(matches!(
+    std::assert_matches!(
         template.verify_ownership_marker(&mut inside).await,
         Err(ClusterError::ForeignDatabase(_))
-    ));
+    );
 }
 
 #[tokio::test]

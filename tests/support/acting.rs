@@ -104,7 +104,7 @@ pub async fn found_paid(store: &ServiceStore, id: &RecordId) -> RecordWithHistor
     };
     let intent = store.log_provider_lookup_intent(&armed).await.unwrap();
     let kept = store.store_lookup_result(armed, intent, &evidence).await;
-    assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
+    std::assert_matches!(kept, Outcome::Done { .. });
     store
         .load_record_with_history(id)
         .await

@@ -213,5 +213,5 @@ impl TwoConsoles {
 
 #[track_caller]
 fn done(outcome: &Outcome) {
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
 }

@@ -26,8 +26,7 @@ impl RulesSection {
         let mistakes_before = beside.mistakes.len();
         let own = self
             .folder
-            .map(|folder| read_folder(Path::new(&folder), beside, &at.key("folder")))
-            .unwrap_or_default();
+            .map_or_default(|folder| read_folder(Path::new(&folder), beside, &at.key("folder")));
         let at = at.key("off");
         // The id of a file with a mistake is not known, so the list can be checked only when all files were read.
         if !self.off.is_empty() && beside.mistakes.len() == mistakes_before {

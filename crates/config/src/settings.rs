@@ -272,10 +272,7 @@ impl Settings {
             database_variable,
             password_command,
             database,
-            pooling: place
-                .as_ref()
-                .map(|place| place.pooling)
-                .unwrap_or_default(),
+            pooling: place.as_ref().map_or_default(|place| place.pooling),
             responses: place
                 .as_ref()
                 .and_then(|place| place.responses.clone())

@@ -328,23 +328,20 @@ fn unusable_files_are_reported() {
         path
     };
     let of = |path: &Path| load_config(Some(path), &around).unwrap_err();
-    assert!(matches!(
+    std::assert_matches!(
         of(&folder.path().join("none.toml")),
         ConfigError::Missing(_)
-    ));
-    assert!(matches!(of(folder.path()), ConfigError::Unreadable(..)));
-    assert!(matches!(
+    );
+    std::assert_matches!(of(folder.path()), ConfigError::Unreadable(..));
+    std::assert_matches!(
         of(&write("latin.toml", b"a = 1\n# caf\xe9\n")),
         ConfigError::NotText(_, 2)
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         of(&write("huge.toml", &vec![b'#'; 300_000])),
         ConfigError::TooLarge(_)
-    ));
-    assert!(matches!(
-        of(Path::new("/dev/zero")),
-        ConfigError::TooLarge(_)
-    ));
+    );
+    std::assert_matches!(of(Path::new("/dev/zero")), ConfigError::TooLarge(_));
 }
 
 #[test]

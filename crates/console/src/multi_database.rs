@@ -193,8 +193,7 @@ impl MultiDatabaseConsole {
                 return self
                     .consoles
                     .get_mut(place)
-                    .map(|console| update(console, msg, now))
-                    .unwrap_or_default();
+                    .map_or_default(|console| update(console, msg, now));
             }
         }
         Vec::new()

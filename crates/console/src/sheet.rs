@@ -120,7 +120,7 @@ impl ExportSheet {
 
 /// Formats an optional value as the text of a cell, which is empty if the value is missing.
 pub fn cell_text_or_empty(value: Option<impl ToString>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
+    value.map_or_default(|value| value.to_string())
 }
 
 /// Returns the amount and the currency as separate cells, so that a spreadsheet can add amounts.

@@ -116,8 +116,7 @@ fn dispatch_ui_message(model: &mut Model, msg: Msg, now: Now) -> UiRequests {
             let out = model
                 .screens
                 .ticket_screen_mut()
-                .map(|find| find.on_search_result(search_number, found))
-                .unwrap_or_default();
+                .map_or_default(|find| find.on_search_result(search_number, found));
             // Do not change the page while the operator is typing, reading a plan or on another
             // screen.
             let waits = model.place == ConsolePage::Screen(ScreenId::SUPPORT_TICKET)

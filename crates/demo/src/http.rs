@@ -10,10 +10,6 @@ use super::task::AbortOnDropTask;
 
 /// Builds an HTTP client that connects to loopback directly, and ignores any proxy that the environment names.
 pub(super) fn loopback_http_client(name: &str) -> Result<reqwest::Client, LabError> {
-    // Needed by every client of this build, even for plain HTTP; a second installation is refused, harmlessly.
-    rustls::crypto::ring::default_provider()
-        .install_default()
-        .ok();
     let client = reqwest::Client::builder()
         .user_agent(name)
         .no_proxy()

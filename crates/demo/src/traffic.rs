@@ -81,7 +81,7 @@ async fn generate_traffic(
     let mut running = JoinSet::new();
     let mut ticks = tokio::time::interval(every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for nth in 0.. {
+    for nth in 0..u64::MAX {
         ticks.tick().await;
         while running.try_join_next().is_some() {}
         match baskets {

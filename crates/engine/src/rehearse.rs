@@ -203,7 +203,7 @@ impl Rehearsal {
             tally.add_failed_provider_settings_check(operations, why);
         }
         let table = self.history.payments_or_idempotency_table();
-        let table = table.map(|table| table.name.clone()).unwrap_or_default();
+        let table = table.map_or_default(|table| table.name.clone());
         let footprint = self.footprint.as_ref().filter(|_| settings.has_writes);
         let footprint = footprint.map(|all| all.without(&settings.ignored_tables));
         for step in RehearsedRecoveryStep::ALL {

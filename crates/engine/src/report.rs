@@ -481,7 +481,7 @@ async fn add_looked_up_payments(
                 purchase,
                 names,
                 resumed_with: None,
-                kept: balance.map(|balance| balance.kept).unwrap_or_default(),
+                kept: balance.map_or_default(|balance| balance.kept),
                 is_set_aside: false,
                 is_acknowledged: false,
                 listed_as: ListedAs::Affected,

@@ -32,7 +32,7 @@ pub struct FindingToAcknowledge {
 impl From<&ReconciliationFinding> for FindingToAcknowledge {
     fn from(finding: &ReconciliationFinding) -> Self {
         let money = finding.money.as_ref();
-        let money = money.map(|money| format!(" ({money})")).unwrap_or_default();
+        let money = money.map_or_default(|money| format!(" ({money})"));
         Self {
             key: finding.acknowledgement_key(),
             description: format!(
@@ -117,7 +117,7 @@ impl From<&SettlementBreak> for FindingToAcknowledge {
             description: format!(
                 "{key} ({}{}): the report of {} has {}, and our database has {}",
                 mismatch.kind.as_str(),
-                charge.map(|id| format!(", {id}")).unwrap_or_default(),
+                charge.map_or_default(|id| format!(", {id}")),
                 mismatch.provider,
                 side(mismatch.theirs.as_ref()),
                 side(mismatch.ours.as_ref()),

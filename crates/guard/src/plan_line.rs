@@ -199,8 +199,7 @@ impl PlanLine {
             } => {
                 let of_order = order
                     .as_ref()
-                    .map(|order| format!(" of order {order}"))
-                    .unwrap_or_default();
+                    .map_or_default(|order| format!(" of order {order}"));
                 format!("insert a payment{of_order}: {status} with {provider_ref}")
             }
             Self::PaymentStays { status } => format!("payment stays {status}"),

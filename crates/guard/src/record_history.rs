@@ -66,8 +66,7 @@ impl RecordWithHistory {
         self.timeline
             .value()
             .map(Vec::as_slice)
-            .map(ReportedChargeChange::from_payment_timeline)
-            .unwrap_or_default()
+            .map_or_default(ReportedChargeChange::from_payment_timeline)
     }
 
     /// Returns the newest provider lookup, ordered by start time and then by row id.

@@ -197,9 +197,7 @@ pub(super) fn declares_payment_insert(mapping: &Mapping) -> bool {
 impl Mapping {
     pub(crate) fn uncharged_terms(&self) -> UnchargedTerms {
         let finish = self.finish.as_ref();
-        finish
-            .map(|finish| finish.uncharged.clone())
-            .unwrap_or_default()
+        finish.map_or_default(|finish| finish.uncharged.clone())
     }
 
     /// Returns the endpoint of `[finish] resend`.

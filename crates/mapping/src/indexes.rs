@@ -306,9 +306,7 @@ async fn missing_indexes_by_explain(
             "",
         ))
         .await?;
-    let only = only
-        .map(|only| format!(" WHERE {only}"))
-        .unwrap_or_default();
+    let only = only.map_or_default(|only| format!(" WHERE {only}"));
     let missing = seq_scanned_tables(&plan, index.need.least_scan_cost())
         .into_iter()
         .map(|read| {

@@ -555,8 +555,7 @@ impl<'s> MappedRelation<'s> {
         let linked = |name: &str| {
             link.iter()
                 .find(|(known, _)| *known == name)
-                .map(|(_, sql)| sql.clone())
-                .unwrap_or_default()
+                .map_or_default(|(_, sql)| sql.clone())
         };
         let part = |piece: TemplatePiece<String>| match piece {
             TemplatePiece::Literal(text) => quote_literal(&text),

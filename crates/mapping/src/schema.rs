@@ -223,8 +223,7 @@ impl Schema {
     /// The quoted name of a relation's table with its schema; empty for a SELECT.
     pub fn qualified_table_name(&self, relation: Relation) -> String {
         self.catalog_entry_for_relation(relation)
-            .map(CatalogTable::qualified_name)
-            .unwrap_or_default()
+            .map_or_default(CatalogTable::qualified_name)
     }
 
     /// The type of a column of a relation's table; empty if there is none.

@@ -451,9 +451,7 @@ impl Schema {
         &self,
     ) -> payments::terms::NonProductionChargeModes {
         let finish = self.mapping.finish.as_ref();
-        finish
-            .map(|finish| finish.staging_charges)
-            .unwrap_or_default()
+        finish.map_or_default(|finish| finish.staging_charges)
     }
 
     /// Returns for how many seconds after its lease has ended a service worker may still write without noticing that

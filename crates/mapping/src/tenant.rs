@@ -139,8 +139,7 @@ impl Schema {
             .mapped_relation(relation)
             .comparable_id_sql(source.as_ref());
         self.tenant_condition(relation, &column, tenant)
-            .map(|condition| format!(" AND {condition}"))
-            .unwrap_or_default()
+            .map_or_default(|condition| format!(" AND {condition}"))
     }
 
     fn tenant_source(&self, relation: Relation) -> Option<ColumnRoleSource> {

@@ -182,10 +182,7 @@ pub(super) fn replace_table_names(
                 if tokens.next_if_eq(&Token::Period).is_some() {
                     written = format!(
                         "{written}.{}",
-                        tokens
-                            .next()
-                            .map(|name| name.to_string())
-                            .unwrap_or_default()
+                        tokens.next().map_or_default(|name| name.to_string())
                     );
                 }
                 written = replace(&written).unwrap_or(written);

@@ -278,14 +278,12 @@ fn all_clear_sentence(snapshot: &Snapshot) -> String {
         1 => "1 rule was checked, with no violations".to_owned(),
         all => format!("{all} rules were checked, with no violations"),
     };
-    let window = youngest
-        .map(|at| {
-            format!(
-                " for rows since {}",
-                time::format_hh_mm_dated_unless_today(at, snapshot.db_now)
-            )
-        })
-        .unwrap_or_default();
+    let window = youngest.map_or_default(|at| {
+        format!(
+            " for rows since {}",
+            time::format_hh_mm_dated_unless_today(at, snapshot.db_now)
+        )
+    });
     let has_any = |signal| {
         snapshot
             .signal_count(signal)

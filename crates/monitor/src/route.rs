@@ -26,7 +26,7 @@ impl Route {
         let known = METHODS
             .iter()
             .find(|known| known.eq_ignore_ascii_case(method));
-        let path = path.map(path_without_ids).unwrap_or_default();
+        let path = path.map_or_default(path_without_ids);
         Self(format!("{} {path}", known.unwrap_or(&"")))
     }
 

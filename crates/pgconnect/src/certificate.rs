@@ -19,7 +19,6 @@ use rustls::server::ParsedCertificate;
 use rustls::{
     CertificateError, DigitallySignedStruct, Error, PeerMisbehaved, RootCertStore, SignatureScheme,
 };
-use tokio_rustls::rustls;
 use x509_cert::Certificate;
 use x509_cert::certificate::Version;
 use x509_cert::der::{Decode as _, Encode as _};
@@ -315,8 +314,7 @@ fn certificate_host_names(certificate: &Certificate) -> Vec<String> {
         .get_extension::<SubjectAltName>()
         .ok()
         .flatten()
-        .map(|(_, names)| names.0)
-        .unwrap_or_default();
+        .map_or_default(|(_, names)| names.0);
     let listed: Vec<String> = listed.iter().filter_map(alt_name_text).collect();
     if listed.is_empty() {
         return tbs

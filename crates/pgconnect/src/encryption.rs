@@ -6,7 +6,6 @@ use std::sync::Arc;
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls;
 
 use super::certificate::{CertificateCheckLevel, LibpqCertVerifier};
 use super::parameters::ConnectionParameters;
@@ -169,7 +168,7 @@ impl SslSettings {
     /// Builds the rustls configuration for one connection. The files are read again each time, because certificates may
     /// be replaced while the program runs.
     pub(super) fn build_tls_config(&self, host: &str) -> Result<ClientConfig, String> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let authorities = match self.check {
             CertificateCheckLevel::Nothing => Vec::new(),
             CertificateCheckLevel::Authority | CertificateCheckLevel::AuthorityAndName => {

@@ -174,7 +174,7 @@ fn describe_unreachable_server(why: &io::Error, place: &str) -> String {
 
 /// Describes a failed TLS handshake, with the message of our certificate check if there is one.
 fn describe_handshake_failure(why: &io::Error) -> String {
-    use tokio_rustls::rustls::Error;
+    use rustls::Error;
     match why
         .get_ref()
         .and_then(|inner| inner.downcast_ref::<Error>())

@@ -230,11 +230,7 @@ impl JsonPointer {
 
     /// Returns the pointer to another member of the same object.
     pub fn sibling(&self, name: &str) -> Self {
-        let parents = self
-            .0
-            .split_last()
-            .map(|(_, parents)| parents)
-            .unwrap_or_default();
+        let parents = self.0.split_last().map_or_default(|(_, parents)| parents);
         Self([parents, &[name.to_owned()]].concat())
     }
 

@@ -392,7 +392,7 @@ impl<'h> RehearsalReportBuilder<'h> {
     ) -> RehearsalDifference {
         let table = self.history.payments_or_idempotency_table();
         RehearsalDifference {
-            table: table.map(|table| table.name.clone()).unwrap_or_default(),
+            table: table.map_or_default(|table| table.name.clone()),
             detail,
             fix,
             ..RehearsalDifference::default()

@@ -127,8 +127,6 @@ impl PrometheusClient {
         token: Option<SecretString>,
         timeout: Duration,
     ) -> Result<Self, QueryError> {
-        // This fails only if a default crypto provider is already installed, which is fine.
-        let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .user_agent(concat!("unstuck/", env!("CARGO_PKG_VERSION")))
             .redirect(redirect::Policy::none())

@@ -125,21 +125,25 @@ pub(super) fn read_file_records(
             advice: SAVE_AS_ADVICE,
         });
     }
-    let name = single_file_in_archive(archive.file_names())?;
+    let index = single_file_in_archive(archive.file_names_raw())?;
     let unpacked = archive
-        .by_name(&name)
+        .by_index(index)
         .map_err(|why| BadReport::damaged("archive", &why))?;
     text::read_delimited_records(unpacked, columns, options, each).map_err(classify_archive_error)
 }
 
-/// Returns the one file of an archive. Folders and the hidden files that macOS adds do not count.
-fn single_file_in_archive<'a>(names: impl Iterator<Item = &'a str>) -> Result<String, BadReport> {
-    let is_file = |name: &&str| {
-        let last = name.rsplit('/').next().unwrap_or_default();
-        !last.is_empty() && !last.starts_with('.')
+/// Returns the index of the one file of an archive. Folders and the hidden files that macOS adds do not count.
+fn single_file_in_archive<'a>(names: impl Iterator<Item = &'a [u8]>) -> Result<usize, BadReport> {
+    let is_file = |name: &[u8]| {
+        let last = name.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
+        !last.is_empty() && !last.starts_with(b".")
     };
-    match names.filter(is_file).collect::<Vec<_>>().as_slice() {
-        [only] => Ok((*only).to_owned()),
+    let files: Vec<usize> = names
+        .enumerate()
+        .filter_map(|(index, name)| is_file(name).then_some(index))
+        .collect();
+    match files.as_slice() {
+        [only] => Ok(*only),
         files => Err(BadReport::SeveralFiles(files.len())),
     }
 }

@@ -169,7 +169,7 @@ mod tests {
     #[tokio::test]
     async fn a_command_that_does_not_end_is_stopped() {
         let ended = run("exec sleep 600", Duration::from_millis(10)).await;
-        assert!(matches!(ended, Err(CaptureError::TimedOut(_))), "{ended:?}");
+        std::assert_matches!(ended, Err(CaptureError::TimedOut(_)));
     }
 
     #[tokio::test]

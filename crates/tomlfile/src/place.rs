@@ -100,7 +100,7 @@ impl<'f> Place<'f> {
     /// A text of the keys and values here, which comments, layout and the order of keys do not affect. Its hash is
     /// stored, so it must stay the same in every release.
     pub fn canonical_text(&self) -> String {
-        self.value.map(canonical_text).unwrap_or_default()
+        self.value.map_or_default(canonical_text)
     }
 }
 

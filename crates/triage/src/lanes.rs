@@ -277,14 +277,12 @@ fn add_records_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntri
             .created_at
             .zip(first.get(&id).copied())
             .filter(|(stored, used)| age(*used, *stored).0 > 5);
-        let younger = younger
-            .map(|(stored, used)| {
-                format!(
-                    ", {} after its first request",
-                    format_duration(age(used, stored))
-                )
-            })
-            .unwrap_or_default();
+        let younger = younger.map_or_default(|(stored, used)| {
+            format!(
+                ", {} after its first request",
+                format_duration(age(used, stored))
+            )
+        });
         let reference = Some(id.to_string());
         let what = format!("record stored{younger}");
         found.push((
@@ -382,11 +380,7 @@ fn add_payments_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntr
                 .as_ref()
                 .map_or_else(|| "?".to_owned(), ToString::to_string)
         };
-        let by = change
-            .by
-            .as_deref()
-            .map(|by| format!(" ({by})"))
-            .unwrap_or_default();
+        let by = change.by.as_deref().map_or_default(|by| format!(" ({by})"));
         let what = format!("payment {} to {}{by}", word(&change.from), word(&change.to));
         let reference = change.payment.as_ref().map(ToString::to_string);
         found.push((
@@ -432,9 +426,8 @@ fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry 
         None => String::new(),
     };
     let back = observed.money.refunded.filter(|back| *back > 0);
-    let back = back
-        .map(|back| label_with_amount(", refunded", row.money_of(Some(back))))
-        .unwrap_or_default();
+    let back =
+        back.map_or_default(|back| label_with_amount(", refunded", row.money_of(Some(back))));
     // Show the captured amount, which may be less than the requested one.
     let moved = observed.class.has_ever_moved_money();
     let requested = row.money_of(row.amount());
@@ -482,9 +475,7 @@ fn add_webhooks_to_timeline(case: &SupportCase, found: &mut UnsortedTimelineEntr
         ));
         if row.applied_at.is_some() || row.times_applied.is_some_and(|times| times > 0) {
             let times = row.times_applied.filter(|times| *times > 1);
-            let times = times
-                .map(|times| format!(" {times} times"))
-                .unwrap_or_default();
+            let times = times.map_or_default(|times| format!(" {times} times"));
             let (at, what) = (row.applied_at.or(row.at), format!("{kind} applied{times}"));
             found.push((
                 TimelineEntrySortRank::Applied,

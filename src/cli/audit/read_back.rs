@@ -45,10 +45,7 @@ pub(super) async fn run(
         asked = true;
         let why = match log.store.resolve_unknown_outcome(one.id).await {
             Ok(Some(entry)) => {
-                let detail = entry
-                    .detail
-                    .map(|detail| format!(" ({detail})"))
-                    .unwrap_or_default();
+                let detail = entry.detail.map_or_default(|detail| format!(" ({detail})"));
                 out.print_line(&format!(
                     "{message}: {}{detail}",
                     entry.result.as_deref().unwrap_or("not known")

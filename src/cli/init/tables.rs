@@ -113,8 +113,7 @@ impl<'a> TableSearch<'a> {
             reference: None,
             ignored_tables: Vec::new(),
             undecided: (settings.mapping.as_ref())
-                .map(|mapping| mapping.undecided.clone())
-                .unwrap_or_default(),
+                .map_or_default(|mapping| mapping.undecided.clone()),
             comparison_failed: false,
         })
     }

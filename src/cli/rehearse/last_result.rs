@@ -195,11 +195,7 @@ fn configuration_hash(settings: &Settings) -> String {
         Mapping::fingerprint_text(mapping).as_str(),
         finish.map_or("", |finish| &finish.definition),
         &join_length_prefixed(providers),
-        &settings
-            .policy
-            .mode
-            .map(|mode| mode.to_string())
-            .unwrap_or_default(),
+        &settings.policy.mode.map_or_default(|mode| mode.to_string()),
     ])
     .to_string()
 }

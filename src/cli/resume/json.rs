@@ -73,7 +73,7 @@ fn application_instruction_json(instruction: &FinishViaAppInstruction) -> Value 
     json!({
         "text": instruction.text_including_command(),
         "event": event.and_then(|event| event.likeliest_id()),
-        "events": event.map(ChargeEvents::ids_to_send).unwrap_or_default(),
+        "events": event.map_or_default(ChargeEvents::ids_to_send),
         "event_type": event.map(|event| &event.kind),
         "command": command,
     })

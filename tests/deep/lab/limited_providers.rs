@@ -93,10 +93,7 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
             .recover_idempotency_record(&RecordId::new("shop-eu", "ord_2"))
             .await
             .unwrap();
-        assert!(
-            matches!(recovered, RecoveryAttemptResult::Left(_)),
-            "{recovered:?}"
-        );
+        std::assert_matches!(recovered, RecoveryAttemptResult::Left(_));
     }
     assert_eq!(shop.state("ord_1").await, done("succeeded"));
     assert_eq!(shop.state("ord_2").await, open("unknown"));
@@ -131,10 +128,7 @@ async fn without_look_up_the_payment_waits_for_the_webhook() {
             .recover_idempotency_record(&RecordId::new("shop-eu", "K-1"))
             .await
             .unwrap();
-        assert!(
-            matches!(recovered, RecoveryAttemptResult::Left(_)),
-            "{recovered:?}"
-        );
+        std::assert_matches!(recovered, RecoveryAttemptResult::Left(_));
     }
     assert_eq!(shop.state("ord_1").await, open("unknown"));
     shop.much_later().await;

@@ -39,10 +39,6 @@ async fn charge(
 }
 
 async fn started() -> DemoPaymentProvider {
-    // Clients of this build want a TLS provider even for plain HTTP; the service's clients install it, too.
-    rustls::crypto::ring::default_provider()
-        .install_default()
-        .ok();
     DemoPaymentProvider::start(1).await.unwrap()
 }
 

@@ -272,7 +272,7 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
         .await
         .unwrap_or_else(|no| panic!("{no}"));
     let done = two.kim.act(armed).await.outcome;
-    assert!(matches!(done, Outcome::Done { .. }), "{done:?}");
+    std::assert_matches!(done, Outcome::Done { .. });
 
     let read = two.kim.read(&stuck).await;
     let record = &read.detail.record;

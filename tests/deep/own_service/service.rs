@@ -160,10 +160,6 @@ impl Service {
         provider_url: &str,
         access_log: &Path,
     ) -> Self {
-        // This fails if another test has installed it already.
-        rustls::crypto::ring::default_provider()
-            .install_default()
-            .ok();
         let shared = Arc::new(Shared {
             schema,
             database,

@@ -153,10 +153,7 @@ async fn a_lost_call_that_nobody_asks_about_is_closed_and_not_repeated() {
         .unwrap();
     let armed = kim.ready(&stuck).await;
     wire.cut(Cut::BeforeArriving);
-    assert!(matches!(
-        kim.act(armed).await.outcome,
-        Outcome::Unknown { .. }
-    ));
+    std::assert_matches!(kim.act(armed).await.outcome, Outcome::Unknown { .. });
     pause(4 * 8).await;
     kim.store.run_next_background_task().await.unwrap();
     every_intent_ended(&shop).await;

@@ -141,7 +141,7 @@ fn runnable(parent: &Command) -> Vec<(&Command, &Command)> {
 }
 
 fn sentence(help: Option<&impl ToString>) -> String {
-    let text = help.map(ToString::to_string).unwrap_or_default();
+    let text = help.map_or_default(ToString::to_string);
     let words: Vec<&str> = text.split_whitespace().collect();
     format!("{}.", words.join(" ").trim_end_matches('.'))
 }

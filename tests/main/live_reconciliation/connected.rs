@@ -231,10 +231,10 @@ async fn turns_stay_within_the_allowance_and_find_a_sale_without_a_fee() {
     shop.stripe.take_requests();
     let mut last = one_run(&mut reconciler, 1_800).await;
     assert_eq!(last.status, LiveReconciliationStatus::Compared);
-    assert!(matches!(
+    std::assert_matches!(
         last.not_covered[..],
         [ReconciliationBlindSpot::QuietAccounts { count: 10, .. }]
-    ));
+    );
 
     shop.pay_on("acct_7", "lost", None, 0);
     for half_hours in 2..=24 {

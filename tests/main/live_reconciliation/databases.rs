@@ -37,8 +37,8 @@ async fn each_database_shows_its_findings_and_a_failed_one_hides_none_of_the_oth
         matches!(shown[0].status, LiveReconciliationStatus::NotKnown { .. }),
         "{shown:?}"
     );
-    assert!(
-        matches!(&shown[1].status, LiveReconciliationStatus::Partial { why } if why.contains("eu"))
+    std::assert_matches!(
+        &shown[1].status, LiveReconciliationStatus::Partial { why } if why.contains("eu")
     );
     assert_eq!(findings(&shown[1]), ["pi_110 not_recorded"]);
     assert_eq!(shown[1].compared, None, "the position waits for all");
@@ -60,8 +60,8 @@ async fn each_database_shows_its_findings_and_a_failed_one_hides_none_of_the_oth
         .await;
     us.set(110, "state = 'paid'").await;
     let shown = update(&mut reconciler, 600).await;
-    assert!(
-        matches!(&shown[0].status, LiveReconciliationStatus::NotKnown { why } if why.contains("row security"))
+    std::assert_matches!(
+        &shown[0].status, LiveReconciliationStatus::NotKnown { why } if why.contains("row security")
     );
     assert_eq!(
         findings(&shown[0]),

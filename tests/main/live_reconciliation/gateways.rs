@@ -213,9 +213,8 @@ async fn a_list_that_was_read_and_is_now_rejected_is_not_known() {
 
     IS_REJECTED.store(true, Ordering::SeqCst);
     let status = update(&mut shop.reconciler, 4_000).await.remove(0).status;
-    assert!(
-        matches!(&status, LiveReconciliationStatus::NotKnown { why } if why.contains("now rejected")),
-        "{status:?}"
+    std::assert_matches!(
+        &status, LiveReconciliationStatus::NotKnown { why } if why.contains("now rejected")
     );
 }
 
@@ -229,9 +228,8 @@ async fn a_list_that_lacks_a_known_charge_proves_nothing() {
     let mut shop = Shop::open("square", &rows, square).await;
     for later in [0, 300] {
         let status = update(&mut shop.reconciler, later).await.remove(0).status;
-        assert!(
-            matches!(&status, LiveReconciliationStatus::NotKnown { why } if why.contains("elsewhere")),
-            "{status:?}"
+        std::assert_matches!(
+            &status, LiveReconciliationStatus::NotKnown { why } if why.contains("elsewhere")
         );
         assert_eq!(shop.count_abandoned().await, 0);
     }

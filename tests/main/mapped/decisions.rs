@@ -151,9 +151,8 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     assert_eq!(store.connect().await.unwrap().read_only, None);
     let (armed, lines) = arm(RequestedAction::Resume, &looked_up(&store).await);
     let outcome = store.execute_guarded_change(armed).await;
-    assert!(
-        matches!(&outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")),
-        "{outcome:?}"
+    std::assert_matches!(
+        &outcome, Outcome::Done { detail: Some(why), .. } if why.contains("decision 1")
     );
     assert_eq!(
         ground.text(STATE).await,
@@ -162,9 +161,8 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     );
     let decided = lines.last().unwrap();
     let stored = decided.verify_effect(&facts(&store).await);
-    assert!(
-        matches!(&stored, PlanEffectVerification::Yes(output) if output.contains("waiting for your service")),
-        "{stored:?}"
+    std::assert_matches!(
+        &stored, PlanEffectVerification::Yes(output) if output.contains("waiting for your service")
     );
 
     let mut service = worker(&mut ground, "payments").await;
@@ -183,10 +181,10 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     assert_eq!(carry_out(&mut service, id).await.0, "taken");
     assert_eq!(close(&mut service, id, "finished").await.0, "done");
     assert_eq!(ground.text(STATE).await, "SETTLED b2");
-    assert!(matches!(
+    std::assert_matches!(
         decided.verify_effect(&facts(&store).await),
         PlanEffectVerification::Yes(_)
-    ));
+    );
     let whole = "SELECT bool_and(intact AND follows)::text FROM unstuck.log_check";
     assert_eq!(ground.text(whole).await, "true");
 }
@@ -224,12 +222,12 @@ async fn whoever_comes_second_changes_nothing() {
 async fn a_late_worker_and_another_status_in_between_are_refused() {
     let (mut ground, options, _) = installed().await;
     let store = ServiceStore::new(options);
-    assert!(matches!(
+    std::assert_matches!(
         store
             .execute_guarded_change(arm(RequestedAction::Resume, &looked_up(&store).await).0)
             .await,
         Outcome::Done { .. }
-    ));
+    );
     let mut service = worker(&mut ground, "payments").await;
     ground
         .run("UPDATE shop.transfers SET state = 'BOUNCED' WHERE invoice = 2")
@@ -255,7 +253,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     let again = store
         .execute_guarded_change(arm(RequestedAction::Resume, &looked_up(&store).await).0)
         .await;
-    assert!(matches!(again, Outcome::Done { .. }), "{again:?}");
+    std::assert_matches!(again, Outcome::Done { .. });
 }
 
 /// What a console sends to give the payment back to the service, by `person`.
@@ -345,7 +343,7 @@ async fn notes_are_kept_and_another_description_only_reads() {
         let outcome = store
             .execute_guarded_change(arm(request, &facts(&store).await).0)
             .await;
-        assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+        std::assert_matches!(outcome, Outcome::Done { .. });
     }
     let snapshot = store.poll().await.unwrap();
     assert_eq!(snapshot.escalated.value().unwrap().len(), 1);

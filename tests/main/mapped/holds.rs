@@ -21,7 +21,7 @@ async fn carry_out(service: &Service, request: RequestedAction) -> String {
         .unwrap();
     let (armed, promises) = arm(request, &before);
     let outcome = service.store.execute_guarded_change(armed).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     let after = service
         .store
         .load_record_with_history(&id)
@@ -31,10 +31,7 @@ async fn carry_out(service: &Service, request: RequestedAction) -> String {
     let mut asked = Vec::new();
     for promise in promises {
         let read_back = promise.verify_effect(&after);
-        assert!(
-            matches!(read_back, PlanEffectVerification::Yes(_)),
-            "{read_back:?}"
-        );
+        std::assert_matches!(read_back, PlanEffectVerification::Yes(_));
         asked.push(promise.description());
     }
     asked.join("; ")

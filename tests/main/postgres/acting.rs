@@ -114,7 +114,7 @@ async fn looked_up(store: &ServiceStore, context: &OperatorContext) -> RecordWit
     let kept = store
         .store_lookup_result(armed, intent, &charged(context, before.at))
         .await;
-    assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
+    std::assert_matches!(kept, Outcome::Done { .. });
     let after = record_facts(store).await;
     assert_eq!(after.evidence.len(), before.evidence.len() + 1);
     after
@@ -128,10 +128,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let outcome = store
         .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
-    assert!(
-        matches!(&outcome, Outcome::Done { log: Some(_), .. }),
-        "{outcome:?}"
-    );
+    std::assert_matches!(&outcome, Outcome::Done { log: Some(_), .. });
     assert_eq!(ground.text(PAYMENT).await, "succeeded ch_102");
     assert_eq!(
         ground.text(LOG).await,
@@ -141,10 +138,7 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let again = store
         .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
-    assert!(
-        matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }),
-        "{again:?}"
-    );
+    std::assert_matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. });
     assert_eq!(
         ground
             .number("SELECT count(*) FROM outbox WHERE payment_id = 'P-102'")
@@ -279,7 +273,7 @@ async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_close
         .execute_guarded_change(arm(RequestedAction::Resume, &record_facts, &context))
         .await;
     locker.execute("ROLLBACK").await.unwrap();
-    assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Conflict { .. });
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
     let log = ground.text(LOG).await;
     assert_eq!(

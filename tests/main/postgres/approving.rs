@@ -904,7 +904,7 @@ impl Console {
             .store
             .store_lookup_result(armed, intent, &evidence)
             .await;
-        assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
+        std::assert_matches!(kept, Outcome::Done { .. });
         self.read().await
     }
 
@@ -948,7 +948,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
         .request_approval(&facts, &words, &kim.context, Now(facts.at))
         .unwrap_or_else(|refused| panic!("{refused}"));
     let outcome = kim.store.submit_approval_action(asked).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
 
     // lee's console lists it, reads the same plan, and looks up on its own.
     let listed = lee.store.poll().await.unwrap().approvals;
@@ -970,7 +970,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let yes = approval::approve_request(&request, &own, &typed, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let outcome = lee.store.submit_approval_action(yes).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
 
     // kim looks up again: the same plan, approved now.
     let facts = kim.look_up().await;
@@ -986,7 +986,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
         .store
         .execute_guarded_change(kim.arm(plan, &facts))
         .await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     let after = kim.read().await;
     assert_eq!(
         (after.resumes.len(), after.resumes[0].state),
@@ -1010,7 +1010,7 @@ async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles()
     let back = approval::withdraw_retry_request(&resume, "", &kim.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let outcome = kim.store.submit_approval_action(back).await;
-    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+    std::assert_matches!(outcome, Outcome::Done { .. });
     assert_eq!(
         kim.read().await.resumes[0].state,
         ResumeRequestState::Withdrawn

@@ -366,9 +366,8 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
             serve(&cluster, &office, certificate).await;
             served = certificate;
         }
-        let authority = authority
-            .map(|name| format!("sslrootcert={}", office.file(name)))
-            .unwrap_or_default();
+        let authority =
+            authority.map_or_default(|name| format!("sslrootcert={}", office.file(name)));
         let text = format!(
             "host={host} hostaddr=127.0.0.1 port={port} user={user} password={password} dbname={name} sslmode={mode} {authority}"
         );

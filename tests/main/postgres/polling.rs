@@ -287,7 +287,7 @@ async fn an_audit_that_does_not_finish_is_not_known() {
         panic!("{:?}", state(&snapshot, "I13"))
     };
     assert!(why.contains("holds a lock on the table"), "{why}");
-    assert!(matches!(state(&snapshot, "I1"), RuleState::Holds { .. }));
+    std::assert_matches!(state(&snapshot, "I1"), RuleState::Holds { .. });
 }
 
 #[tokio::test]
@@ -298,10 +298,7 @@ async fn cut_connections_come_back_by_themselves() {
     assert!(ground.number(OURS).await > 0);
     assert!(ground.number(CUT).await > 0);
     let lost = store.poll().await;
-    assert!(
-        matches!(lost, Err(StoreError::Unreachable { .. })),
-        "{lost:?}"
-    );
+    std::assert_matches!(lost, Err(StoreError::Unreachable { .. }));
     let back = store.poll().await.unwrap();
     assert_eq!(count(&back, Signal::Stuck), Some(2));
 }

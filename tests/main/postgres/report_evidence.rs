@@ -90,8 +90,8 @@ async fn what_a_report_says_is_adopted_with_a_second_person_and_a_later_refund_s
         .unwrap();
     facts.evidence = vec![evidence];
     let context = context();
-    assert!(
-        matches!(facts.decide(&DecisionRequest::new(&context, facts.at)).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102")
+    std::assert_matches!(
+        facts.decide(&DecisionRequest::new(&context, facts.at)).step, RecoveryStep::Adopt { charge } if charge.provider_ref.as_str() == "ch_102"
     );
     let plan =
         plan_requested_action(RequestedAction::Resume, &facts, &context, Now(facts.at)).unwrap();

@@ -106,10 +106,7 @@ async fn each_cause_finds_what_was_planted_for_it_and_no_honest_neighbour() {
         let none = store
             .find_orders_with_same_cause(DoubleChargeCause::Unknown, now)
             .await;
-        assert!(
-            matches!(none, Err(StoreError::CannotAnswer { .. })),
-            "{none:?}"
-        );
+        std::assert_matches!(none, Err(StoreError::CannotAnswer { .. }));
     }
 }
 

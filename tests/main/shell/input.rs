@@ -9,33 +9,30 @@ fn event(code: KeyCode, kind: KeyEventKind) -> Event {
 
 #[test]
 fn releases_and_repeats_never_act() {
-    assert!(matches!(
+    std::assert_matches!(
         translate_terminal_event(event(KeyCode::Enter, KeyEventKind::Release)),
         TerminalInput::Nothing
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         translate_terminal_event(event(KeyCode::Enter, KeyEventKind::Repeat)),
         TerminalInput::Nothing
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         translate_terminal_event(event(KeyCode::Char('a'), KeyEventKind::Repeat)),
         TerminalInput::Nothing
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         translate_terminal_event(event(KeyCode::Down, KeyEventKind::Repeat)),
         TerminalInput::Msg(_)
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         translate_terminal_event(event(KeyCode::Enter, KeyEventKind::Press)),
         TerminalInput::Msg(_)
-    ));
+    );
 }
 
 #[test]
 fn ctrl_z_suspends() {
     let event = Event::Key(KeyEvent::new(KeyCode::Char('z'), KeyModifiers::CONTROL));
-    assert!(matches!(
-        translate_terminal_event(event),
-        TerminalInput::Suspend
-    ));
+    std::assert_matches!(translate_terminal_event(event), TerminalInput::Suspend);
 }

@@ -214,7 +214,7 @@ async fn one_search_finds_the_other_holder_of_a_charge_and_the_repeated_order() 
             detail.ref_owner,
             detail.rows.plan_facts.unwrap().repeated_by,
         ];
-        found.push(others.map(|payment| payment.map(|id| id.to_string()).unwrap_or_default()));
+        found.push(others.map(|payment| payment.map_or_default(|id| id.to_string())));
     }
     assert_eq!(found, [["pay_h5", ""], ["", "pay_again"]]);
 }

@@ -74,18 +74,18 @@ fn each_environment_has_own_settings() {
 
 #[test]
 fn the_environment_is_never_guessed() {
-    assert!(matches!(
+    std::assert_matches!(
         resolve_test_settings(None, TWO_ENVIRONMENTS_TOML),
         Err(SettingsError::WhichEnvironment { .. })
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         resolve_test_settings(Some("qa"), TWO_ENVIRONMENTS_TOML),
         Err(SettingsError::NoSuchEnvironment { .. })
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         resolve_test_settings(Some("qa"), ""),
         Err(SettingsError::NoSuchEnvironment { .. })
-    ));
+    );
     assert_eq!(resolve_test_settings(None, "").unwrap().environment, None);
     let only = "[environments.dev]\nkind = \"development\"\n";
     assert_eq!(

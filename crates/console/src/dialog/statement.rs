@@ -214,10 +214,7 @@ impl StatementDialog {
                 format_timestamp(record.created_at),
                 amount,
                 currency,
-                entry
-                    .proposal()
-                    .map(Statement::as_typed)
-                    .unwrap_or_default(),
+                entry.proposal().map_or_default(Statement::as_typed),
                 entry.field.text().to_owned(),
             ]
         });

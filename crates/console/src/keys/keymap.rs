@@ -162,8 +162,7 @@ pub(crate) fn key_label(scope: KeyBindingScope, command: Command) -> String {
         .find(|b| b.scope == scope && b.command == command);
     binding
         .and_then(|b| b.chords.first())
-        .map(Chord::to_string)
-        .unwrap_or_default()
+        .map_or_default(Chord::to_string)
 }
 
 /// Returns the key hints that the footer shows for the active key binding scopes, sorted by their footer rank.

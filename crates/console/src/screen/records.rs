@@ -418,8 +418,7 @@ impl RecordsScreenState {
         };
         let row = |index: usize| {
             ids.get(index)
-                .map(|id| columns::record_row_cells(data, id, &cells, now))
-                .unwrap_or_default()
+                .map_or_default(|id| columns::record_row_cells(data, id, &cells, now))
         };
         table::draw_down_to_frame(canvas, rows, what, rows::table_layout_for_area(rows), row);
         let Some(id) = self.list.cursor() else { return };

@@ -389,10 +389,7 @@ fn copy_dashboard_links(model: &Model, now: Now) -> UiRequests {
     let of_record = |id| crate::dashboard::record_dashboard_links(&model.data, &id);
     let links = match &model.place {
         ConsolePage::Purchase(..) => model.screens.purchase.dashboard_links(),
-        ConsolePage::Screen(_) => model
-            .selected_record_id()
-            .map(of_record)
-            .unwrap_or_default(),
+        ConsolePage::Screen(_) => model.selected_record_id().map_or_default(of_record),
     };
     let own: Vec<String> = (model.place.id_of_open_record().into_iter())
         .flat_map(|id| record::configured_links_for_record(&model.data, id))

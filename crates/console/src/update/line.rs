@@ -99,11 +99,9 @@ pub(super) fn handle_input_line_command(model: &mut Model, asked: Command, now: 
             return command::run_prompt_command(model, text, now);
         }
         (Command::Row(RowCommand::Enter), LineInputPurpose::Find) => {
-            return model
-                .screens
-                .ticket_screen_mut()
-                .map(|find| find.start_search(text, model.data.database_time_for_ages(now)))
-                .unwrap_or_default();
+            return model.screens.ticket_screen_mut().map_or_default(|find| {
+                find.start_search(text, model.data.database_time_for_ages(now))
+            });
         }
         (Command::Row(RowCommand::Back), LineInputPurpose::Filter(before)) => {
             model.set_screen_focus(

@@ -203,7 +203,7 @@ fn a_plan_does_not_start_while_the_database_is_lost() {
     console.wait(4);
     console.fail();
     console.keys("<Enter>");
-    assert!(matches!(phase(&console), DialogPhase::Refused(_)));
+    std::assert_matches!(phase(&console), DialogPhase::Refused(_));
     assert_eq!(console.acts, 0);
 }
 
@@ -211,10 +211,10 @@ fn a_plan_does_not_start_while_the_database_is_lost() {
 fn escape_stops_after_the_batch_and_twice_asks_whether_to_leave() {
     let mut console = running("dark");
     let effects = press(&mut console, Key::Esc);
-    assert!(matches!(
+    std::assert_matches!(
         effects.as_slice(),
         [Effect::Group(_, BulkPaymentTask::Stop)]
-    ));
+    );
     for (key, wish) in [
         ("<Esc>", StopRequest::Leave),
         ("<Enter>", StopRequest::Stop),
@@ -238,20 +238,20 @@ fn a_look_up_opens_no_dialog_and_escape_stops_it() {
     assert!(console.model.dialog.is_none());
     assert_eq!(console.lookups, 1);
     let effects = press(&mut console, Key::Esc);
-    assert!(matches!(
+    std::assert_matches!(
         effects.as_slice(),
         [Effect::Group(_, BulkPaymentTask::Stop)]
-    ));
+    );
 }
 
 #[test]
 fn a_shutdown_waits_for_the_running_batch_and_starts_no_other() {
     let mut console = running("dark");
     let effects = update(&mut console.model, Msg::Terminate, console.now);
-    assert!(matches!(
+    std::assert_matches!(
         effects.as_slice(),
         [Effect::Group(_, BulkPaymentTask::Stop)]
-    ));
+    );
     assert_eq!(console.model.leave, QuitState::WhenSettled);
     end_run(&mut console, [PlanStepStatus::Done; 3]);
     assert_eq!((console.model.leave, console.acts), (QuitState::Now, 1));
@@ -311,7 +311,7 @@ fn a_look_up_gives_each_marked_payment_its_next_step_and_changes_nothing() {
     let console = looked_up("dark");
     for id in [0, 1, 2].map(nth) {
         let step = console.model.data.next_recovery_step(&id, console.now);
-        assert!(matches!(step, Some(RecoveryStep::Adopt { .. })), "{step:?}");
+        std::assert_matches!(step, Some(RecoveryStep::Adopt { .. }));
     }
     assert_eq!((console.acts, console.model.data.marks.len()), (0, 3));
 }
@@ -333,7 +333,7 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
     console.keys("2 j a");
     shows(&console, READ_ONLY_NOTICE);
     console.keys("r");
-    assert!(matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none()));
+    std::assert_matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none());
     console.keys("l");
     shows(&console, "Looked up 2 of 2");
     assert_eq!((console.lookups, console.acts), (1, 0));

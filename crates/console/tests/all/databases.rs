@@ -160,10 +160,10 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
         );
     }
     assert!(drawn(&mut databases, 80, 24).contains("!! other databases 0"));
-    assert!(matches!(
+    std::assert_matches!(
         press(&mut databases, Chord::from_char('a'))[..],
         [Effect::Open(_)]
-    ));
+    );
     press(&mut databases, Chord::from_char('0'));
     assert!(drawn(&mut databases, 80, 24).contains("(PROD us)"));
     assert!(databases.consoles[0].dialog.is_none());

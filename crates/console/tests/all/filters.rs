@@ -63,7 +63,7 @@ fn filter_sort_and_history() {
         ConsolePage::Screen(ScreenId::STUCK_PAYMENTS)
     );
     console.keys("]");
-    assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
+    std::assert_matches!(console.model.place, ConsolePage::Purchase(..));
     console.keys("J<Esc>5-");
     assert_eq!(
         console.model.place,

@@ -71,11 +71,10 @@ fn the_delete_habits_open_the_card_and_nothing_is_sent() {
                 .model
                 .notice
                 .as_ref()
-                .map(|n| n.text.clone())
-                .unwrap_or_default();
+                .map_or_default(|n| n.text.clone());
             assert!(notice.contains("Press Del again"), "{notice}");
             console.key(habit);
-            assert!(matches!(console.model.dialog, Some(Dialog::NoDelete(_))));
+            std::assert_matches!(console.model.dialog, Some(Dialog::NoDelete(_)));
             assert_eq!(console.model.delete_presses, 3);
         }
     }
@@ -111,10 +110,10 @@ fn d_twice_describes_and_backspace_does_nothing_in_lists() {
     let mut console = Console::at("2");
     console.keys("dd");
     assert!(console.model.dialog.is_none());
-    assert!(matches!(
+    std::assert_matches!(
         console.model.place,
         console::navigation::ConsolePage::Purchase(..)
-    ));
+    );
     let mut console = Console::at("2");
     let before = console.model.place.clone();
     console.keys("<BS>");
@@ -167,8 +166,7 @@ fn a_paste_without_brackets_is_swallowed_as_a_burst() {
         .model
         .notice
         .as_ref()
-        .map(|n| n.text.clone())
-        .unwrap_or_default();
+        .map_or_default(|n| n.text.clone());
     assert!(
         notice.starts_with("Ignored ") && notice.ends_with("looked like pasted text."),
         "{notice}"
@@ -228,8 +226,7 @@ fn without_act_only_look_ups_can_be_planned() {
                 .model
                 .notice
                 .as_ref()
-                .map(|n| n.text.clone())
-                .unwrap_or_default();
+                .map_or_default(|n| n.text.clone());
             assert!(notice.contains(READ_ONLY_NOTICE), "{notice}");
         }
     }

@@ -184,8 +184,7 @@ fn notice(console: &Console) -> String {
         .model
         .notice
         .as_ref()
-        .map(|notice| notice.text.clone())
-        .unwrap_or_default()
+        .map_or_default(|notice| notice.text.clone())
 }
 
 #[test]

@@ -349,7 +349,7 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
             console.store.cases.insert(oldest(), case("twice"));
         }
         console.keys("<Esc>R");
-        assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
+        std::assert_matches!(console.model.place, ConsolePage::Purchase(..));
         assert_eq!(
             verdict(&console),
             DoubleChargeVerdict::ChargedTwice,
@@ -542,7 +542,7 @@ fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
     let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
     console.keys("7ord_88213").shows("FIND  ord_88213");
     console.keys("<Enter>");
-    assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
+    std::assert_matches!(console.model.place, ConsolePage::Purchase(..));
 }
 
 #[test]
@@ -586,7 +586,7 @@ fn a_weak_match_keeps_its_warning_and_has_no_reply() {
     }];
     let mut console = with("dark", store, WriteMode::Off);
     console.keys("7/card ending 3652, 128.40 EUR<Enter><Enter>");
-    assert!(matches!(console.model.place, ConsolePage::Purchase(..)));
+    std::assert_matches!(console.model.place, ConsolePage::Purchase(..));
     shows(&console, "this may be another customer");
     shows(&console, "Not used to find this: 3652.");
     shows_not(&console, "REPLY in");

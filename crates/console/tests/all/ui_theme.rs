@@ -69,19 +69,19 @@ fn a_theme_that_inherits_itself_is_refused() {
 #[test]
 fn mistakes_are_named() {
     let unknown = [("a", "[roles]\nsparkle = { fg = \"red\" }")];
-    assert!(matches!(
+    std::assert_matches!(
         Theme::from_files("a", &unknown),
         Err(ThemeError::UnknownRole { .. })
-    ));
+    );
     let word = [("a", "[roles]\nnormal = { fg = \"#ff0000\" }")];
-    assert!(matches!(
+    std::assert_matches!(
         Theme::from_files("a", &word),
         Err(ThemeError::UnknownWord { .. })
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         Theme::from_files("a", &[("a", "")]),
         Err(ThemeError::MissingRole { .. })
-    ));
+    );
 }
 
 #[test]

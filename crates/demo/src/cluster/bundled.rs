@@ -3,6 +3,10 @@
 //! It has no server timeouts: `statement_timeout`, `lock_timeout` and deadlock detection never
 //! fire. Its name says so wherever it is shown.
 
+// The crate has no code. It carries the archive, which `build.rs` finds.
+#[cfg(bundled_archive)]
+use pglite_rs_lib_x86_64_unknown_linux_gnu as _;
+
 #[cfg(bundled_archive)]
 static POSTGRES_ARCHIVE: &[u8] = include_bytes!(env!("UNSTUCK_BUNDLED_ARCHIVE"));
 

@@ -40,9 +40,9 @@ impl TemporaryDatabase {
         let name = format!("{DATABASE_NAME_PREFIX}{}", random_alphanumeric(10));
         let token = random_alphanumeric(24);
         let mut connection = maintenance.connect().await?;
-        let copied = template
-            .map(|template| format!(" TEMPLATE {}", sql::quote_identifier(&template.name)))
-            .unwrap_or_default();
+        let copied = template.map_or_default(|template| {
+            format!(" TEMPLATE {}", sql::quote_identifier(&template.name))
+        });
         sql::execute_script(
             &mut connection,
             &format!("CREATE DATABASE {}{copied}", sql::quote_identifier(&name)),

@@ -84,9 +84,8 @@ pub(super) fn probe_postgres_version(directory: &Path, account: ServerOsAccount)
 }
 
 fn usual_install_dirs() -> Vec<PathBuf> {
-    let mut places: Vec<PathBuf> = std::env::var_os("PATH")
-        .map(|path| std::env::split_paths(&path).collect())
-        .unwrap_or_default();
+    let mut places: Vec<PathBuf> =
+        std::env::var_os("PATH").map_or_default(|path| std::env::split_paths(&path).collect());
     places.extend(version_dirs_newest_first(
         Path::new("/usr/lib/postgresql"),
         "",

@@ -167,7 +167,7 @@ impl PaymentFlow {
                     .stalls
                     .hang_if_requested(&held.order, InjectedHangPoint::BeforeFinish)
                     .await;
-                self.finish_as_succeeded(held, charge).await
+                self.finish_as_succeeded(held, *charge).await
             }
             ProviderCallResult::Succeeded(_) => {
                 self.mark_outcome_unknown(held, "the provider's charge has a different amount")

@@ -36,7 +36,7 @@ pub(super) struct Charge {
 /// The result of a call to the provider.
 #[derive(Debug, Clone)]
 pub(super) enum ProviderCallResult {
-    Succeeded(Charge),
+    Succeeded(Box<Charge>),
     /// A final decline, with the charge's id if there is one.
     Declined {
         code: String,
@@ -228,7 +228,7 @@ impl ProviderGateway {
 /// Converts a charge's current status into the result of a provider call.
 pub(super) fn classify_charge(charge: Charge, http: StatusCode) -> ProviderCallResult {
     match charge.status.as_str() {
-        "succeeded" => ProviderCallResult::Succeeded(charge),
+        "succeeded" => ProviderCallResult::Succeeded(Box::new(charge)),
         "failed" => ProviderCallResult::Declined {
             code: charge.failure_code.unwrap_or_else(|| "declined".to_owned()),
             charge: Some(charge.id),

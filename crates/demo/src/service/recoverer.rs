@@ -235,12 +235,12 @@ impl RecoveryWorker {
                     let why = format!("charge {provider_ref} belongs to payment {other}");
                     return self.flow.mark_outcome_unknown(held, &why).await.map(Ok);
                 }
-                ProviderCallResult::Succeeded(Charge {
+                ProviderCallResult::Succeeded(Box::new(Charge {
                     id: provider_ref.to_owned(),
                     amount: charge.money.amount,
                     currency: charge.money.currency.clone(),
                     ..Charge::default()
-                })
+                }))
             }
         };
         self.flow.apply_provider_result(held, called).await.map(Ok)

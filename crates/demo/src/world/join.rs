@@ -190,10 +190,10 @@ mod tests {
             );
             assert!(!format!("{found:?}{open:?}").contains("hunter2"));
             drop(open);
-            assert!(matches!(
+            std::assert_matches!(
                 ApproverConnectionDetails::read_from_directory(&directory),
                 Err(JoinDemoError::Gone(_))
-            ));
+            );
         }
     }
 
@@ -210,10 +210,10 @@ mod tests {
         );
         let file = server.path().join(JOIN_FILE_NAME);
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
-        assert!(matches!(
+        std::assert_matches!(
             ApproverConnectionDetails::read_from_directory(server.path()),
             Err(JoinDemoError::NotYours(_))
-        ));
+        );
         fs::set_permissions(&file, fs::Permissions::from_mode(0o600)).unwrap();
         for text in [
             "",

@@ -383,7 +383,7 @@ impl CatalogueColumn {
 
     pub(crate) fn stored_response_presence_for_status(&self, word: &str) -> StoredResponsePresence {
         let seen = self.seen.iter().find(|seen| seen.word == word);
-        seen.map(|seen| seen.responses).unwrap_or_default()
+        seen.map_or_default(|seen| seen.responses)
     }
 
     /// Returns the SQL condition that this column has one of these values.

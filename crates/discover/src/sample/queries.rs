@@ -123,8 +123,7 @@ impl Sample {
         let order = table
             .created_column()
             .or(table.primary_key_column())
-            .map(|column| format!(" ORDER BY {} DESC NULLS LAST", column.written))
-            .unwrap_or_default();
+            .map_or_default(|column| format!(" ORDER BY {} DESC NULLS LAST", column.written));
         // The columns are listed because the user may not be allowed to read all.
         let (columns, from) = (table.column_list(), &table.written);
         let values: Vec<String> = table.columns.iter().map(bounded_value_sql).collect();

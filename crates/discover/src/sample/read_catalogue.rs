@@ -70,8 +70,7 @@ pub(crate) async fn read_catalogue(reading: &mut ReadOnlyConnection) -> Result<S
     let mut outlines: Vec<TableSummary> = reading.query_catalogue(TABLE_NAMES_SQL, &[]).await?;
     let database = outlines
         .first()
-        .map(|outline| outline.database.clone())
-        .unwrap_or_default();
+        .map_or_default(|outline| outline.database.clone());
     outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.relevance()));
     let ids = outlines
         .iter()
@@ -96,8 +95,7 @@ pub(crate) async fn read_catalogue(reading: &mut ReadOnlyConnection) -> Result<S
         database,
         user: outlines
             .first()
-            .map(|outline| outline.login.clone())
-            .unwrap_or_default(),
+            .map_or_default(|outline| outline.login.clone()),
         now: reading.now,
         table_count: outlines.len(),
         tables,

@@ -52,7 +52,7 @@ fn cells(row: &StatementRow) -> Vec<Text> {
         row.label.as_str().into(),
         money.unwrap_or_else(|| "NOT KNOWN".to_owned()).into(),
         row.statement.as_typed().into(),
-        row.delay.map(delay_text).unwrap_or_default().into(),
+        row.delay.map_or_default(delay_text).into(),
         Text::toned(Tone::Caution, doubt.unwrap_or_default()),
     ]
 }

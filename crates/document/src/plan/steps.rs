@@ -20,7 +20,7 @@ pub fn add_totals(page: &mut Document, totals: &[Subtotal]) {
 }
 
 pub(super) fn add_one_total(page: &mut Document, step: &StepInPlan, money: Option<&Money>) {
-    let money = money.map(ToString::to_string).unwrap_or_default();
+    let money = money.map_or_default(ToString::to_string);
     add_total(page, 1, step, money);
 }
 

@@ -100,7 +100,7 @@ impl ProviderAccountContext {
         let settings = guard::plan::hash_plan_parts(&[
             &setup.provider.canonical_settings_text(),
             &policy.compare_filter().fingerprint_text(),
-            &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
+            &policy.mode.map_or_default(|mode| mode.to_string()),
         ]);
         let scope = LiveReconciliationSettings {
             provider: setup.provider.name().clone(),
@@ -391,8 +391,7 @@ impl ProviderAccountContext {
     pub(crate) fn storage_faults(&self) -> StorageFaults {
         self.storage
             .as_ref()
-            .map(ReconciliationStorage::faults)
-            .unwrap_or_default()
+            .map_or_default(ReconciliationStorage::faults)
     }
 
     /// Returns a warning if the last attempt to save the reconciliation state failed. The text has no final full stop.

@@ -55,9 +55,7 @@ impl Armed {
             incident,
             ..
         } = self.arguments;
-        let glass = incident
-            .map(|incident| format!(", break-glass {incident}"))
-            .unwrap_or_default();
+        let glass = incident.map_or_default(|incident| format!(", break-glass {incident}"));
         let lookup = GuardedCallArguments::new(
             GuardedChange::LookUp.as_str(),
             &id,

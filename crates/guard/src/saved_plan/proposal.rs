@@ -125,9 +125,7 @@ impl ProposedRecoveryStep {
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
-            after: (record.checked_statement())
-                .map(|checked| checked.after.clone())
-                .unwrap_or_default(),
+            after: (record.checked_statement()).map_or_default(|checked| checked.after.clone()),
             ..Self::from_record_with_history(record, named, context, now)
         };
         if let Some(step) = &mut proposal.planned

@@ -106,10 +106,10 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
         need(&production, &limits(vec![Money::new(12_841, "EUR")])),
         ApprovalRequirement::No
     );
-    assert!(matches!(
+    std::assert_matches!(
         need(&production, &limits(vec![Money::new(12_840, "EUR")])),
         ApprovalRequirement::Yes(_)
-    ));
+    );
     assert!(
         matches!(
             need(&production, &limits(vec![Money::new(99_999, "USD")])),
@@ -118,10 +118,10 @@ fn a_second_person_is_needed_for_what_may_charge_and_for_large_amounts_in_produc
         "no limit for EUR"
     );
     assert_eq!(need(&staging, &limits(vec![])), ApprovalRequirement::No);
-    assert!(matches!(
+    std::assert_matches!(
         approval_needed(plan().planned_change(), &facts, &staging, &limits(vec![])),
         ApprovalRequirement::Yes(_)
-    ));
+    );
     facts.detail.record.money = None;
     let unknown = approval_needed(
         adopt.planned_change(),
@@ -174,11 +174,11 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
         )
     };
     assert_eq!(need(|_| ()), ApprovalRequirement::No);
-    assert!(
-        matches!(need(|one| one.disputed = Some("kim".to_owned())), ApprovalRequirement::Yes(why) if why.contains("disputed"))
+    std::assert_matches!(
+        need(|one| one.disputed = Some("kim".to_owned())), ApprovalRequirement::Yes(why) if why.contains("disputed")
     );
-    assert!(
-        matches!(need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("reports or events"))
+    std::assert_matches!(
+        need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("reports or events")
     );
 }
 
@@ -435,18 +435,15 @@ fn where_the_second_person_stands_follows_the_newest_request_that_counts() {
         plan().approval_status(&facts, &sample_operator_context())
     };
     let one = |state| approval_of(&plan(), state, 60);
-    assert!(matches!(
-        standing(vec![]),
-        ApprovalProgress::ToAsk { last: None, .. }
-    ));
-    assert!(matches!(
+    std::assert_matches!(standing(vec![]), ApprovalProgress::ToAsk { last: None, .. });
+    std::assert_matches!(
         standing(vec![one(ApprovalState::Waiting)]),
         ApprovalProgress::Waits(_)
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         standing(vec![one(ApprovalState::Approved)]),
         ApprovalProgress::Approved(_)
-    ));
+    );
     for over in [
         ApprovalState::Refused,
         ApprovalState::Withdrawn,

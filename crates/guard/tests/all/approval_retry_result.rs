@@ -77,7 +77,7 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
         ..finished()
     };
     let charges = |evidence| reported(&with(evidence)).remove(1);
-    assert!(matches!(
+    std::assert_matches!(
         charges(sample_lookup_with_charges(
             5,
             vec![charge_of_sample_payment(
@@ -86,7 +86,7 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
             )]
         )),
         PlanEffectVerification::Yes(_)
-    ));
+    );
     assert!(
         matches!(
             charges(sample_lookup_with_charges(
@@ -104,11 +104,11 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
         charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
         charge_of_sample_payment("ch_2", ChargeStatusClass::Succeeded),
     ];
-    assert!(matches!(
+    std::assert_matches!(
         charges(sample_lookup_with_charges(5, two)),
         PlanEffectVerification::No(_)
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         charges(sample_lookup_with_charges(
             5,
             vec![charge_of_sample_payment(
@@ -117,7 +117,7 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
             )]
         )),
         PlanEffectVerification::No(_)
-    ));
+    );
     assert!(
         matches!(
             charges(sample_lookup_with_charges(
@@ -132,21 +132,21 @@ fn how_many_charges_there_are_is_the_providers_word_after_the_end() {
         charge_of_sample_payment("ch_1", ChargeStatusClass::Succeeded),
         charge_of_sample_payment("ch_2", ChargeStatusClass::Pending),
     ];
-    assert!(matches!(
+    std::assert_matches!(
         charges(sample_lookup_with_charges(5, pending)),
         PlanEffectVerification::NotKnown(_)
-    ));
-    assert!(matches!(
+    );
+    std::assert_matches!(
         charges(empty_lookup(5)),
         PlanEffectVerification::NotKnown(_)
-    ));
+    );
     let unanswered = LookupOutcome::Unreachable {
         why: "timed out".to_owned(),
         retry_after_s: None,
     };
-    assert!(matches!(
+    std::assert_matches!(
         charges(sample_lookup_with_outcome(5, unanswered)),
         PlanEffectVerification::NotKnown(_)
-    ));
+    );
     assert!(seconds_before_sample_now(5) > seconds_before_sample_now(60));
 }

@@ -58,7 +58,7 @@ fn an_older_decision_does_not_confirm_the_step() {
     let after = decided(ResumeRequestState::Waiting);
     let completion =
         VerifiedPlanStepOutcome::from_planned_effects(&promises(Some(ResumeId(7))), &after);
-    assert!(matches!(completion, VerifiedPlanStepOutcome::NotKnown(_)));
+    std::assert_matches!(completion, VerifiedPlanStepOutcome::NotKnown(_));
 }
 
 #[test]
@@ -67,10 +67,7 @@ fn a_decision_that_the_service_has_carried_out_is_done_even_if_no_row_stores_the
     after.detail.record.status = RecordStatus::Done;
     after.detail.record.provider_ref = None;
     let completion = VerifiedPlanStepOutcome::from_planned_effects(&promises(None), &after);
-    assert!(
-        matches!(completion, VerifiedPlanStepOutcome::Done(_)),
-        "{completion:?}"
-    );
+    std::assert_matches!(completion, VerifiedPlanStepOutcome::Done(_));
 }
 
 #[test]
@@ -83,10 +80,7 @@ fn a_decision_that_ended_and_left_the_record_open_is_not_done() {
     ] {
         let completion =
             VerifiedPlanStepOutcome::from_planned_effects(&promises(None), &decided(state));
-        assert!(matches!(
-            completion,
-            VerifiedPlanStepOutcome::Contradicted(_)
-        ));
+        std::assert_matches!(completion, VerifiedPlanStepOutcome::Contradicted(_));
     }
 }
 

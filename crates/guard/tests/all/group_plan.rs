@@ -185,7 +185,7 @@ fn break_glass_arms_only_a_single_step_whose_request_has_waited() {
     assert!(confirm(&all, "INC-7").is_err());
     assert!(confirm(&all[..1], "soon").is_err());
     let ordinary = next(&confirm(&all[..1], "").unwrap(), 0, &all[0]);
-    assert!(matches!(ordinary, Ok(PlanStepNextAction::AwaitApproval(_))));
+    std::assert_matches!(ordinary, Ok(PlanStepNextAction::AwaitApproval(_)));
     let glass = confirm(&all[..1], "INC-7").unwrap();
     let Ok(PlanStepNextAction::Act(armed)) = next(&glass, 0, &all[0]) else {
         panic!("the step is not armed")
@@ -301,14 +301,11 @@ fn a_step_over_the_limit_is_sent_for_approval_and_the_others_are_armed() {
         facts(1, &Money::new(100, "EUR")),
     ];
     let plan = confirmed(plan(&all));
-    assert!(matches!(
+    std::assert_matches!(
         next(&plan, 0, &all[0]),
         Ok(PlanStepNextAction::RequestApproval(_))
-    ));
-    assert!(matches!(
-        next(&plan, 1, &all[1]),
-        Ok(PlanStepNextAction::Act(_))
-    ));
+    );
+    std::assert_matches!(next(&plan, 1, &all[1]), Ok(PlanStepNextAction::Act(_)));
 }
 
 proptest! {

@@ -220,14 +220,11 @@ fn retry_request_shows_its_plan_and_is_refused_without_a_second_person() {
         Now(sample_now()),
     )
     .unwrap();
-    assert!(matches!(
-        plan.planned_change(),
-        GuardedChange::LetRetry { .. }
-    ));
-    assert!(matches!(
+    std::assert_matches!(plan.planned_change(), GuardedChange::LetRetry { .. });
+    std::assert_matches!(
         plan.approval_status(&facts, &sample_operator_context()),
         ApprovalProgress::ToAsk { last: None, .. }
-    ));
+    );
     assert!(
         plan.planned_effects()
             .iter()

@@ -59,10 +59,10 @@ fn a_file_with_fewer_or_more_fields_is_confirmed_by_its_own_id_only() {
 fn a_changed_file_and_a_later_format_are_refused() {
     let changed = RELEASED.replace("k-3", "k-9");
     let read = SavedPlan::decode(&RELEASED_ID.parse().unwrap(), &changed);
-    assert!(matches!(read, Err(PlanFileError::Altered)), "{read:?}");
+    std::assert_matches!(read, Err(PlanFileError::Altered));
     let later = r#"{"version": 2}"#;
     let read = SavedPlan::decode(&id_of(later), later);
-    assert!(matches!(read, Err(PlanFileError::Format(2))), "{read:?}");
+    std::assert_matches!(read, Err(PlanFileError::Format(2)));
 }
 
 /// Plan files and approval requests store these lines. The sample file has the other kinds.

@@ -109,7 +109,7 @@ pub(super) fn money_at_risk(snapshot: &Snapshot) -> MoneyAtRisk {
             .signal_count(signal)
             .cloned()
             .or_else(|| fallback_count_from_payment_list(snapshot, signal));
-        counted.map(|count| count.money).unwrap_or_default()
+        counted.map_or_default(|count| count.money)
     };
     MoneyAtRisk {
         money: money(Signal::Stuck).max_per_currency(&money(Signal::Unknown)),

@@ -162,7 +162,7 @@ impl<'a> Pairing<'a> {
                 let period = payment.period_for(pooled);
                 format!(
                     "{name} was made at {}, but {own} can only have been charged between {} and {}.",
-                    pooled.made_at().map(format_timestamp).unwrap_or_default(),
+                    pooled.made_at().map_or_default(format_timestamp),
                     format_timestamp(period.from),
                     format_timestamp(period.to)
                 )

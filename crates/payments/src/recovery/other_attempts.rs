@@ -33,9 +33,7 @@ impl OrderCover {
         if detail.mapping.orders != OrderPaymentModel::PaidOnce || paid.peek().is_none() {
             return Self::Lacking;
         }
-        let charges = Evidence::newest(lookups)
-            .map(Evidence::charges)
-            .unwrap_or_default();
+        let charges = Evidence::newest(lookups).map_or_default(Evidence::charges);
         let own = detail.record.money.as_ref();
         let mut sum = 0_i64;
         for sibling in paid {

@@ -202,8 +202,8 @@ fn a_repeated_instalment_is_not_taken_for_the_next_one() {
         instalments.terms = Terms::mapped(PaymentsPerOrder::Several);
         instalments.judge(Some(sample_now())).charged
     };
-    assert!(matches!(charged(25_000), Charged::Unclear(_)));
-    assert!(matches!(charged(10_000), Charged::Separately(_)));
+    std::assert_matches!(charged(25_000), Charged::Unclear(_));
+    std::assert_matches!(charged(10_000), Charged::Separately(_));
 }
 
 #[test]
@@ -505,10 +505,10 @@ fn a_refunded_part_no_longer_completes_the_total() {
     let fit =
         |gift| with_total(5_000, &[row(1, Unfinished, 3_000), gift], &card).fit_with(&card[0]);
     assert_eq!(fit(gift_card(2, 2_000)), TotalFit::Exact);
-    assert!(matches!(
+    std::assert_matches!(
         fit(booking(RefundBooking::Any, 2_000, gift_card(2, 2_000))),
         TotalFit::Differs { .. }
-    ));
+    );
 }
 
 /// Judges a paid row's charge and a second one. If that is `ch_2`, it has a paid row of its own.

@@ -128,10 +128,10 @@ fn an_alias_is_the_charge() {
         charge("-", "-", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::ThisPayment
     );
-    assert!(matches!(
+    std::assert_matches!(
         charge("-", "B-9", "-", "ch_9").determine_charge_owner(&detail),
         ChargeOwner::Contested { .. }
-    ));
+    );
     detail.ref_owner = Some(PaymentId::new("pay_50"));
     assert_eq!(
         word(&charge("-", "-", "-", "ch_9").determine_charge_owner(&detail)),

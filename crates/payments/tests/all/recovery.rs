@@ -529,7 +529,7 @@ fn row_8_two_charges_are_never_take_the_newest() {
         ),
         10
     );
-    assert!(matches!(
+    std::assert_matches!(
         decide(
             &stuck_record_detail(),
             &hits(vec![charge_matching_order_only(
@@ -539,7 +539,7 @@ fn row_8_two_charges_are_never_take_the_newest() {
         )
         .step,
         RecoveryStep::Refuse(_)
-    ));
+    );
 }
 
 #[test]
@@ -832,14 +832,14 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
         }
         .decide()
     };
-    assert!(matches!(
+    std::assert_matches!(
         by(&bare, None),
         Decision {
             row: TableRow::KeyRemembered,
             step: RecoveryStep::Refuse(_),
             withheld: None
         }
-    ));
+    );
     assert_eq!(by(&bare, Some(Seconds(600))).step, RecoveryStep::LetRetry);
     assert_eq!(
         by(&bare, Some(Seconds(900))).row.number(),
@@ -847,10 +847,7 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
         "it may have been sent after the first lookup"
     );
     bare.provider_key = None;
-    assert!(matches!(
-        by(&bare, Some(Seconds(600))).step,
-        RecoveryStep::Refuse(_)
-    ));
+    std::assert_matches!(by(&bare, Some(Seconds(600))).step, RecoveryStep::Refuse(_));
 }
 
 #[test]

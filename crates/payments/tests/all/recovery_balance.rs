@@ -187,8 +187,5 @@ fn a_paid_payment_is_done_only_when_its_order_is_paid() {
         decide(&detail, &[paid("ch_1")]).step
     };
     assert_eq!(step(OrderStatusCategory::Paid), RecoveryStep::NothingToDo);
-    assert!(matches!(
-        step(OrderStatusCategory::Unpaid),
-        RecoveryStep::Refuse(_)
-    ));
+    std::assert_matches!(step(OrderStatusCategory::Unpaid), RecoveryStep::Refuse(_));
 }

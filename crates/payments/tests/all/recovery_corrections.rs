@@ -157,7 +157,7 @@ fn a_failed_row_needs_its_exact_amount() {
         let mut charge = paid("ch_1");
         change(&mut charge);
         let step = decide(&turned_on(failed_row()), &[charge]).step;
-        assert!(matches!(step, RecoveryStep::Refuse(_)), "{step:?}");
+        std::assert_matches!(step, RecoveryStep::Refuse(_));
     }
 }
 
@@ -179,5 +179,5 @@ fn a_refunded_charge_of_its_own_needs_a_correction_on_an_order_that_is_paid_seve
 fn a_paid_row_is_never_reversed() {
     let detail = turned_on(final_payment(PaymentStatus::Succeeded, Some("ch_1")));
     let step = decide(&detail, &[refunded("ch_1")]).step;
-    assert!(matches!(step, RecoveryStep::Refuse(_)), "{step:?}");
+    std::assert_matches!(step, RecoveryStep::Refuse(_));
 }

@@ -117,8 +117,10 @@ fn a_hold_is_escalated_on_its_last_day() {
         )
         .step
     };
-    assert!(matches!(step(48), RecoveryStep::Wait { why, .. } if why.contains("2026-12-02")));
-    assert!(matches!(step(4), RecoveryStep::Refuse(refusal) if refusal.why.contains("2026-11-30")));
+    std::assert_matches!(step(48), RecoveryStep::Wait { why, .. } if why.contains("2026-12-02"));
+    std::assert_matches!(
+        step(4), RecoveryStep::Refuse(refusal) if refusal.why.contains("2026-11-30")
+    );
 }
 
 #[test]
@@ -137,7 +139,7 @@ fn after_a_failed_calibration_the_fix_is_named_instead_of_a_wait() {
             evidence.with_calibration_result(failed.clone()),
         )
         .step;
-        assert!(matches!(step, RecoveryStep::Refuse(refusal) if refusal.way_out == why));
+        std::assert_matches!(step, RecoveryStep::Refuse(refusal) if refusal.way_out == why);
     }
     let charged = sample_lookup_with_charges(
         5,

@@ -139,8 +139,6 @@ impl ReadOnlyHttpClient {
         limits: ProviderRequestLimits,
         pace: ProviderRateLimiters,
     ) -> Option<Self> {
-        // This fails only if a default is already installed, which is fine.
-        let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .user_agent(concat!("unstuck/", env!("CARGO_PKG_VERSION")))
             .redirect(redirect::Policy::none())

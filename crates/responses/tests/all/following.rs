@@ -178,16 +178,13 @@ fn files_are_read_in_whatever_order_they_were_joined() {
 #[test]
 fn a_missing_file_is_not_known_until_it_appears() {
     let mut log = Log::new();
-    assert!(matches!(log.read_at(now()), Err(LogFollowError::Missing)));
+    std::assert_matches!(log.read_at(now()), Err(LogFollowError::Missing));
     log.append("access.log", &line(9, 409));
     assert_eq!(log.recent(), (1, 1, 0));
     fs::remove_file(log.path("access.log")).unwrap();
     assert_eq!(log.recent(), (1, 1, 0), "a rotation may be under way");
     let later = Seconds(10).after(now());
-    assert!(matches!(log.read_at(later), Err(LogFollowError::Missing)));
+    std::assert_matches!(log.read_at(later), Err(LogFollowError::Missing));
     fs::create_dir(log.path("access.log")).unwrap();
-    assert!(matches!(
-        log.read_at(later),
-        Err(LogFollowError::NotRegular)
-    ));
+    std::assert_matches!(log.read_at(later), Err(LogFollowError::NotRegular));
 }

@@ -21,7 +21,7 @@ use crate::table::MAX_RECORDS_BEFORE_HEADER;
 const DETECTION_SAMPLE_BYTES: u64 = 64 * 1024;
 
 /// The field delimiters that are tried. If several fit equally well, the last one in this list is chosen.
-const DELIMITERS: [u8; 4] = [b'|', b'\t', b';', b','];
+const DELIMITERS: [u8; 4] = *b"|\t;,";
 
 /// A byte that is invalid in the encoding becomes U+FFFD, which matters only in a column that is used.
 pub(super) fn read_delimited_records(

@@ -161,10 +161,10 @@ fn one_date_of_the_file_decides_the_order_of_all() {
         dates.parse_timestamp("03/11/2026", ""),
         Ok(moment("2026-03-11T00:00:00Z"))
     );
-    assert!(matches!(
+    std::assert_matches!(
         dates.parse_timestamp("17/11/2026", ""),
         Err(ReportTimeError::OtherOrder(_))
-    ));
+    );
     let given = ReportDateParser::new(Some(DateOrder::DayMonthYear), None);
     assert_eq!(
         given.parse_timestamp("17-11-26", ""),

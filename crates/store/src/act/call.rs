@@ -366,9 +366,9 @@ mod tests {
     #[test]
     fn a_connection_lost_after_sending_is_not_a_failure() {
         let error = sqlx::Error::Io(std::io::Error::other("reset"));
-        assert!(matches!(
+        std::assert_matches!(
             classify_call_error(&error, "do_adopt"),
             GuardedCallError::Lost(_)
-        ));
+        );
     }
 }

@@ -264,13 +264,7 @@ impl PgStore {
             SqlParameter::At(to),
             SqlParameter::int(selection.most),
             SqlParameter::At(from),
-            SqlParameter::Text(
-                selection
-                    .after
-                    .as_ref()
-                    .map(ToString::to_string)
-                    .unwrap_or_default(),
-            ),
+            SqlParameter::Text(selection.after.as_ref().map_or_default(ToString::to_string)),
         ];
         match self
             .run_interactive_query(NamedQuery::BookedRefunds, &given)
@@ -298,13 +292,7 @@ impl PgStore {
             SqlParameter::Text(selection.state.to_string()),
             SqlParameter::At(selection.window.from),
             SqlParameter::At(selection.window.to),
-            SqlParameter::Text(
-                selection
-                    .after
-                    .as_ref()
-                    .map(ToString::to_string)
-                    .unwrap_or_default(),
-            ),
+            SqlParameter::Text(selection.after.as_ref().map_or_default(ToString::to_string)),
             SqlParameter::int(selection.most.unwrap_or(MAX_RECONCILIATION_ROWS)),
         ];
         let (rows, _) = self

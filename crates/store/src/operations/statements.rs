@@ -134,7 +134,7 @@ impl PgStore {
             Err(StoreError::CannotAnswer { .. }) => return Ok(StoredPool::default()),
             read => read?.0.pop(),
         };
-        let pool = StoredPool::deserialize(row.map(|row| row.pool).unwrap_or_default());
+        let pool = StoredPool::deserialize(row.map_or_default(|row| row.pool));
         let why = match pool {
             Ok(pool) if pool.charges.len() < MAX_POOL_CHARGES => return Ok(pool),
             Ok(_) => format!("more than {MAX_POOL_CHARGES} charges are recorded by no row"),
@@ -150,7 +150,7 @@ impl PgStore {
         least_age: Seconds,
     ) -> Result<Seconds, StoreError> {
         let given = [
-            SqlParameter::Text(provider.map(ToString::to_string).unwrap_or_default()),
+            SqlParameter::Text(provider.map_or_default(ToString::to_string)),
             SqlParameter::int(DELAY_SAMPLE),
             SqlParameter::int(least_age.0),
         ];

@@ -44,7 +44,7 @@ struct NewHttpRequestRowsCursor {
 }
 
 /// The progress of the back-fill, which counts the HTTP requests of the hour before the polls began.
-#[derive(Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default)]
 enum RequestRateBackFillProgress {
     #[default]
     NotBegun,
@@ -324,7 +324,7 @@ mod tests {
         );
         assert_eq!(request_totals_per_minute(&cache), [3, 9, 6, 2]);
         assert_eq!(cache.rates.known_since, Some(test_time_at_minute(1)));
-        assert!(matches!(cache.back_fill, RequestRateBackFillProgress::Done));
+        std::assert_matches!(cache.back_fill, RequestRateBackFillProgress::Done);
     }
 
     #[test]

@@ -211,10 +211,8 @@ impl<'r> ResultRowReader<'r> {
 /// Decodes PostgreSQL's binary `numeric`, which consists of the number of base-10,000 digits, the power of the first
 /// digit, the sign, the scale and the digits.
 fn decode_binary_numeric(bytes: &[u8]) -> Option<(i128, u32)> {
-    let mut words = bytes
-        .chunks_exact(2)
-        .filter_map(|two| <[u8; 2]>::try_from(two).ok())
-        .map(i16::from_be_bytes);
+    let (pairs, _) = bytes.as_chunks();
+    let mut words = pairs.iter().copied().map(i16::from_be_bytes);
     let (count, weight, sign, _scale) =
         (words.next()?, words.next()?, words.next()?, words.next()?);
     let number = words.try_fold(0_i128, |sum, digit| {

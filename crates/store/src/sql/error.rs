@@ -92,7 +92,7 @@ fn convert_server_error(reported: &dyn DatabaseError, what: &str) -> StoreError 
                 .iter()
                 .any(|class| other.starts_with(class))
                 .then(|| reported.message());
-            let words = words.map(|words| format!(": {words}")).unwrap_or_default();
+            let words = words.map_or_default(|words| format!(": {words}"));
             StoreError::Database {
                 sqlstate: other.to_owned(),
                 meaning: format!("{what}: {}{words}", describe_sqlstate_class(other)),

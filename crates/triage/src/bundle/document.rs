@@ -42,7 +42,7 @@ pub enum SupportCaseParseError {
     #[error(
         "the bundle is empty: it has no evidence table ([[request]], [[payment]], \
          [[charge]], …){0}",
-        .passed_over.first().map(|reported| format!(". {reported}")).unwrap_or_default()
+        .passed_over.first().map_or_default(|reported| format!(". {reported}"))
     )]
     Empty {
         /// The unknown table and field names that were ignored. One may be a misspelt table.

@@ -14,9 +14,7 @@ const CELL_HEIGHT_PIXELS: usize = 15;
 
 /// Renders the timeline as an SVG sequence diagram, with `title` and `subtitle` above it.
 pub fn render_timeline_svg(lanes: &CaseTimeline, title: &str, subtitle: &str) -> String {
-    let day = format_timeline_date_range(lanes)
-        .map(|days| format!("{days} UTC. "))
-        .unwrap_or_default();
+    let day = format_timeline_date_range(lanes).map_or_default(|days| format!("{days} UTC. "));
     let head = [title, &format!("{day}{subtitle}"), ""].map(|text| {
         vec![(
             DiagramColourRole::Plain,

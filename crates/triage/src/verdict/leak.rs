@@ -36,8 +36,7 @@ pub(super) fn describe_cross_tenant_response_leak(case: &SupportCase) -> Option<
                 request
                     .key
                     .as_ref()
-                    .map(|key| format!(" with key {key}"))
-                    .unwrap_or_default(),
+                    .map_or_default(|key| format!(" with key {key}")),
             )
         })
     })

@@ -35,8 +35,7 @@ pub(super) fn charges_to_refund(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> 
         "{} already pays {}{}",
         keep.charge.id_for_refund(),
         purchase.name,
-        row.map(|row| format!(", as {}", row.name()))
-            .unwrap_or_default()
+        row.map_or_default(|row| format!(", as {}", row.name()))
     );
     let owed = balance
         .refunds_owed()

@@ -87,9 +87,7 @@ fn ask_for_column(
         return ask_for_value(column, answers, out);
     };
     let declared = order.table.column(&column.name);
-    let declared = declared
-        .map(CatalogueColumn::known_values)
-        .unwrap_or_default();
+    let declared = declared.map_or_default(CatalogueColumn::known_values);
     let text = format!(
         "{} Your rows do not prove it, so look at your code. You can also type another value, or \"{KEEP}\" if paying does not change it.",
         order_status_question(&column.name)

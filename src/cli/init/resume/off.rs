@@ -145,9 +145,6 @@ mod tests {
         let what = "reading finished payments".to_owned();
         let rehearsal = Rehearsal::for_unreadable_payment_history(&StoreError::TimedOut { what });
         let off = Off::for_missing_answers(&rehearsal).unwrap();
-        assert!(
-            matches!(&off, Off::NotKnown(why) if why.contains("timed out")),
-            "{off:?}"
-        );
+        std::assert_matches!(&off, Off::NotKnown(why) if why.contains("timed out"));
     }
 }

@@ -411,10 +411,7 @@ impl Dialog<'_, '_, '_, '_, '_> {
         let since = self.draft.role(Relation::IdempotencyKeys, "locked_at");
         let question = format!(
             "How long after {} may a retry take a record over, such as 60s? Without an answer, {} is assumed.",
-            since
-                .as_ref()
-                .map(format_mapped_field_source)
-                .unwrap_or_default(),
+            since.as_ref().map_or_default(format_mapped_field_source),
             discover::ASSUMED_LEASE_DURATION
         );
         let Some(lease) =

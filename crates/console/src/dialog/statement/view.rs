@@ -192,7 +192,7 @@ impl Entry {
             (plain, customer.unwrap_or_default().to_owned()),
             (plain, money.unwrap_or_else(|| "NOT KNOWN".to_owned())),
             charge,
-            (plain, delay.map(delay_text).unwrap_or_default()),
+            (plain, delay.map_or_default(delay_text)),
             (standing.role, standing.state.to_owned()),
         ]
     }

@@ -147,8 +147,7 @@ pub fn draw_latest(
     draw_down_to_frame(canvas, inside, table, TableLayout::Rows, |index| {
         latest
             .get(index)
-            .map(|payment| latest_cells(payment, at))
-            .unwrap_or_default()
+            .map_or_default(|payment| latest_cells(payment, at))
     });
     canvas.regions.retarget_rows(inside, |index| {
         Some(Target::Payment(latest.get(index)?.id.clone()))

@@ -57,7 +57,7 @@ impl SuggestedAction {
     }
 
     pub(crate) fn to_styled_line(&self) -> Line {
-        let key = self.key.map(|key| format!("{key}  ")).unwrap_or_default();
+        let key = self.key.map_or_default(|key| format!("{key}  "));
         Line::new(StyleRole::Key, key)
             .append_plain(self.what.clone())
             .append_styled(StyleRole::Dim, self.note)
@@ -191,7 +191,7 @@ fn review(data: &ConsoleData, request: &ApprovalRequest) -> SuggestedAction {
 /// Whether a plan for many payments is under way, so that this operator is not to make another.
 pub(super) fn is_plan_under_way(data: &ConsoleData) -> bool {
     let context = &data.setup.context;
-    let plans = data.snapshot().map(open_plans).unwrap_or_default();
+    let plans = data.snapshot().map_or_default(open_plans);
     plans.iter().any(|plan| match plan {
         OpenPlan::Waiting(request) => group_plan_id(request).is_some(),
         OpenPlan::Starting(request) | OpenPlan::Approved(request) => {

@@ -113,10 +113,7 @@ fn calls(health: &ProviderHealth) -> Source<'_> {
             format!("{} of {all} failed", timeouts.saturating_add(errors)),
         ),
     };
-    let p95 = health
-        .p95_ms
-        .map(|ms| format!(", p95 {ms} ms"))
-        .unwrap_or_default();
+    let p95 = health.p95_ms.map_or_default(|ms| format!(", p95 {ms} ms"));
     Source::new(level, "service", calls + &p95)
 }
 
@@ -145,8 +142,7 @@ fn responses(data: &ConsoleData, snapshot: &Snapshot) -> Vec<Source<'static>> {
         Some(Some(count)) if is_read => {
             let normal = normals
                 .get("answers")
-                .map(|normal| format!(", normal {normal}"))
-                .unwrap_or_default();
+                .map_or_default(|normal| format!(", normal {normal}"));
             let as_of = if age(until, snapshot.db_now) > Seconds(60) {
                 format!(" as of {}", format_time_of_day(until))
             } else {

@@ -305,11 +305,7 @@ impl SummaryBuilder {
         self.add_recent_service_change_lines(&changes, since);
         if let Some(off) = off {
             let when = time::format_hh_mm_dated_unless_today(off.at, at);
-            let who = off
-                .who
-                .as_ref()
-                .map(|who| format!("{who}, "))
-                .unwrap_or_default();
+            let who = off.who.as_ref().map_or_default(|who| format!("{who}, "));
             self.add_detail_line("no recovery", &format!("{} ({who}{when})", off.what));
         }
     }

@@ -48,8 +48,7 @@ impl<'d> Dashboard<'d> {
         let list = data.checklist();
         let alarms = data
             .snapshot_with_alarms()
-            .map(|(_, assessment)| ranked_alarms(assessment, &list))
-            .unwrap_or_default();
+            .map_or_default(|(_, assessment)| ranked_alarms(assessment, &list));
         let axis = TimeAxis::for_incident(
             alarms.first().and_then(|alarm| alarm.since),
             data.database_time_for_ages(now),

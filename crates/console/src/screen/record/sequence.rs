@@ -25,8 +25,7 @@ pub(crate) fn sequence_diagram_lines(
         .map_or("provider", |name| name.as_str());
     let deaths = data
         .snapshot()
-        .map(cause::worker_exit_times_and_reasons)
-        .unwrap_or_default();
+        .map_or_default(cause::worker_exit_times_and_reasons);
     let sequence = SequenceDiagram::from_timeline(entries, provider, &deaths);
     let mut lines =
         lanes::sequence_diagram_lines(&sequence, zone, width, data.setup.look.charset())?;

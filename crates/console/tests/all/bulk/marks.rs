@@ -151,11 +151,11 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
         "Enter leads to a plan and confirms nothing"
     );
     console.keys("<Esc><Enter>a");
-    assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
+    std::assert_matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some());
     console.keys("<Esc><Esc>aU");
     assert!(console.model.data.marks.is_empty() && console.model.dialog.is_none());
     console.keys("a");
-    assert!(matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some()));
+    std::assert_matches!(console.model.dialog, Some(Dialog::Menu(ref menu)) if menu.id.is_some());
     assert_eq!((console.acts, console.lookups), (0, 0));
 }
 

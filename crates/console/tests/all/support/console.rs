@@ -696,10 +696,7 @@ fn named_key(name: &str) -> Option<Chord> {
         "BS" => Key::Backspace.into(),
         "Down" => Key::Down.into(),
         "Up" => Key::Up.into(),
-        _ => match name.strip_prefix("C-")?.chars().next() {
-            Some(c) => Chord::ctrl(c),
-            None => return None,
-        },
+        _ => Chord::ctrl(name.strip_prefix("C-")?.chars().next()?),
     })
 }
 

@@ -46,9 +46,7 @@ pub(crate) fn find(table: &Table, orders: &[SampledOrder<'_>]) -> Vec<Claim> {
             .filter(|order| row::is_marked(order.row, &mark.name));
         marked.count() * 2 >= paid_orders.clone().count()
     });
-    let paid = status
-        .map(|status| paid_statuses(&count_orders(status, orders)))
-        .unwrap_or_default();
+    let paid = status.map_or_default(|status| paid_statuses(&count_orders(status, orders)));
     if let Some(mark) = mark {
         claims.push(Claim::new(
             "paid",

@@ -262,7 +262,7 @@ mod tests {
                     });
                     assert_eq!((end, run.position()), (ago(600), ago(0)));
                     assert!(periods.len() < 300, "{}", periods.len());
-                    assert!(matches!(run.state(), RuleState::Holds { .. }));
+                    std::assert_matches!(run.state(), RuleState::Holds { .. });
                 }
             }
         }
@@ -277,7 +277,7 @@ mod tests {
             let mut run = catching_up_from(ago(DAY));
             step(&mut run, direction, Duration::ZERO);
             assert_eq!(run.position(), position);
-            assert!(matches!(run.state(), RuleState::NotKnown { .. }));
+            std::assert_matches!(run.state(), RuleState::NotKnown { .. });
         }
     }
 }

@@ -5,7 +5,6 @@ use crate::adapter::auth::ProviderAuthScheme;
 
 /// Formats a request as text, with its method, its URL, its headers in order, and its body.
 fn request_as_text(request: LoginOrStatusPostRequest<'_>, user: &str) -> Option<String> {
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let client = Client::builder().tls_certs_only(std::iter::empty());
     let base = Url::parse("https://provider.example").unwrap();
     let keys = Credentials::new(

@@ -44,7 +44,7 @@ async fn statuses_that_are_no_answer() {
 #[tokio::test]
 async fn only_the_declared_404_is_no_such_object() {
     let not_found = answered(404, &[], NO_SUCH_CHARGE.as_bytes()).await;
-    assert!(matches!(not_found.outcome, LookupOutcome::NotFound { .. }));
+    std::assert_matches!(not_found.outcome, LookupOutcome::NotFound { .. });
     for other in [
         "{}",
         r#"{"error":{"code":"route_not_found"}}"#,
@@ -170,17 +170,17 @@ async fn a_provider_that_asks_for_quiet_gets_it() {
     let server = Server::start(|_| with(429, &[("retry-after", "7")], "{}")).await;
     let provider = open(lab(), &server);
     let first = provider.lookup(&only_ref()).await;
-    assert!(matches!(
+    std::assert_matches!(
         first.outcome,
         LookupOutcome::Unreachable {
             retry_after_s: Some(7),
             ..
         }
-    ));
+    );
     let second = provider.lookup(&only_ref()).await;
     unreachable(&second, "asked for a pause");
-    assert!(
-        matches!(second.steps.as_slice(), [step] if step.response.is_none() && step.retry_after_s.is_some())
+    std::assert_matches!(
+        second.steps.as_slice(), [step] if step.response.is_none() && step.retry_after_s.is_some()
     );
     assert_eq!(server.seen().len(), 1, "it was not asked again");
 }

@@ -107,13 +107,13 @@ async fn without_declared_paging_nothing_found_is_not_proof() {
         .replace("[lookup.paging]\nmore = \"/has_more\"\ncursor = \"last_ref\"\nparameter = \"starting_after\"\n", "");
     let server = Server::start(|_| json(200, page(&[], "false"))).await;
     let evidence = ask(read_adapter(&unpaged).unwrap(), &server, &by_key()).await;
-    assert!(matches!(
+    std::assert_matches!(
         evidence.outcome,
         LookupOutcome::NotFound {
             absence: AbsenceCertainty::MayHaveMissed,
             ..
         }
-    ));
+    );
 }
 
 #[tokio::test]
@@ -129,13 +129,13 @@ async fn cursors_of_the_answer_are_encoded() {
     })
     .await;
     let evidence = ask(adapter, &server, &without_ref()).await;
-    assert!(matches!(
+    std::assert_matches!(
         evidence.outcome,
         LookupOutcome::NotFound {
             absence: AbsenceCertainty::MayHaveMissed,
             ..
         }
-    ));
+    );
     assert_eq!(
         server.seen()[1].target,
         "/payments?reference=pay_1&limit=100&cursor=a%26b%3D..%2Fc%20d"

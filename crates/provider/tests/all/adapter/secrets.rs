@@ -48,10 +48,10 @@ fn full_keys_and_missing_keys_are_refused() {
         assert!(!error.to_string().contains("_x"), "{error}");
     }
     for none in [None, Some(""), Some("  \n")] {
-        assert!(matches!(
+        std::assert_matches!(
             open(address, none).unwrap_err(),
             ProviderSetupError::SecretMissing { .. }
-        ));
+        );
     }
     let odd = open(address, Some(&format!("{SECRET}\r\nX-Evil: 1"))).unwrap_err();
     assert!(
@@ -63,13 +63,10 @@ fn full_keys_and_missing_keys_are_refused() {
 
 #[test]
 fn a_provider_needs_a_safe_address() {
-    assert!(matches!(
+    std::assert_matches!(
         open("http://api.example.com", Some(SECRET)).unwrap_err(),
         ProviderSetupError::BadAddress { .. }
-    ));
+    );
     let nowhere = HttpProvider::open(built_in_adapter("lab").unwrap(), &|_| None, limits());
-    assert!(matches!(
-        nowhere.unwrap_err(),
-        ProviderSetupError::NoAddress(_)
-    ));
+    std::assert_matches!(nowhere.unwrap_err(), ProviderSetupError::NoAddress(_));
 }

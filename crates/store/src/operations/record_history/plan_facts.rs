@@ -44,7 +44,7 @@ pub(super) async fn read(
         let row = rows.iter().find(|row| row.id == *id);
         all.push(PlanFacts {
             finish: asking.bound.profile.finish_values.clone(),
-            ..row.map(|row| row.facts.clone()).unwrap_or_default()
+            ..row.map_or_default(|row| row.facts.clone())
         });
     }
     Ok(all)

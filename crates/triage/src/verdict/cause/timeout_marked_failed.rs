@@ -53,7 +53,7 @@ pub(super) fn detect_timeout_marked_failed(
         Some(format!(
             "The first call reached the provider at {}{after}{}. The retry at {} carried {}.",
             format_optional_time(charged),
-            by.map(|by| format!(" ({by})")).unwrap_or_default(),
+            by.map_or_default(|by| format!(" ({by})")),
             format_optional_time(retry.at()),
             if new_key {
                 "a new key"

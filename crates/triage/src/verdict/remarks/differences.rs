@@ -152,7 +152,7 @@ fn open_end(ticket: Ticket<'_, '_>, end: OpenEnd) -> Option<Remark> {
 fn without_money(ticket: Ticket<'_, '_>, charge: &CaseCharge<'_>) -> Option<Remark> {
     let (case, id, observed) = (ticket.evidence.case, charge.id(), &charge.observed);
     let reason = observed.details.declined_because.as_ref();
-    let reason = reason.map(|why| format!(" ({why})")).unwrap_or_default();
+    let reason = reason.map_or_default(|why| format!(" ({why})"));
     if let Some(row) = charge.payment
         && row.stored.state == PaymentRowState::Paid
         && doubts::took_no_money(charge)

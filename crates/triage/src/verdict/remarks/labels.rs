@@ -90,8 +90,7 @@ pub(crate) fn describe_payment(row: &Payment) -> String {
         .map_or_else(|| "in an unknown state".to_owned(), ToString::to_string);
     let of = row
         .provider_ref()
-        .map(|of| format!(" (charge {of})"))
-        .unwrap_or_default();
+        .map_or_default(|of| format!(" (charge {of})"));
     format!(
         "Payment {} has been {status} since {}{of}.",
         row.id_for_display(),

@@ -254,10 +254,10 @@ async fn a_paypal_authorisation_leads_to_the_capture_that_a_refund_takes() {
     assert_eq!(details.dashboard.as_deref(), Some(link));
 
     let forgotten = look_up("paypal", &payment(Some("O2")), &routes).await;
-    assert!(matches!(
+    std::assert_matches!(
         forgotten.reason_stored_id_not_found(),
         Some(UnknownIdReason::HiddenIfUnpaid(_))
-    ));
+    );
 }
 
 #[tokio::test]
