@@ -221,7 +221,7 @@ impl PgConnectionSettings {
                 (options.socket(hidden.as_ref().unwrap_or(folder)), None)
             }
             (ServerTransport::Tcp(address), TransportSecurity::Plain) => {
-                (options.host(address), None)
+                return connect_over_tcp(options.host(address)).await;
             }
             (ServerTransport::Tcp(address), TransportSecurity::Encrypted) => {
                 let tunnel =
@@ -279,6 +279,22 @@ pub async fn open_session_with_options(
         .map_err(|failure| {
             failure.to_database_error(&ConnectAttempt::from_connect_options(&options, within))
         })
+}
+
+/// Tries each IP address of the options' host in turn. The driver is always told the address, because it would
+/// otherwise prefer the process's own PGHOSTADDR to the host.
+async fn connect_over_tcp(options: PgConnectOptions) -> Result<DatabaseSession, ConnectFailure> {
+    let addresses = tokio::net::lookup_host((options.get_host(), options.get_port()))
+        .await
+        .map_err(ConnectFailure::Unreachable)?;
+    let mut last = std::io::ErrorKind::AddrNotAvailable.into();
+    for address in addresses {
+        match connect_and_probe_session(&options.clone().hostaddr(address.ip()), None).await {
+            Err(ConnectFailure::Unreachable(why)) => last = why,
+            other => return other,
+        }
+    }
+    Err(ConnectFailure::Unreachable(last))
 }
 
 async fn connect_and_probe_session(

@@ -193,7 +193,8 @@ impl PrometheusClient {
                 ("step", series::QUERY_STEP_SECONDS.to_string()),
             ]);
         if let Some(token) = &self.token {
-            let mut value = HeaderValue::from_str(&format!("Bearer {}", token.expose_secret()))
+            let bearer = format!("Bearer {}", token.expose_secret());
+            let mut value = HeaderValue::from_bytes(bearer.as_bytes())
                 .map_err(|_| QueryError::TokenUnusable)?;
             value.set_sensitive(true);
             request = request.header(AUTHORIZATION, value);

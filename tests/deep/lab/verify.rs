@@ -184,3 +184,14 @@ fn without_a_server_the_command_does_not_know() {
     }
     assert_eq!(Place::new().run(&["lab"]).code, 3);
 }
+
+#[test]
+fn a_named_server_is_refused_if_a_variable_would_lead_elsewhere() {
+    let server = with_closed_port("postgres://lab@127.0.0.1:PORT/postgres");
+    let ran = Place::new()
+        .with("UNSTUCK_LAB_SERVER_URL", &server)
+        .with("PGHOSTADDR", "127.0.0.2")
+        .run(&["lab", "verify"]);
+    assert_eq!(ran.code, 3, "{ran:?}");
+    assert!(ran.complained.contains("PGHOSTADDR"), "{ran:?}");
+}

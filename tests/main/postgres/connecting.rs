@@ -11,6 +11,7 @@ use store::options::StoreOptions;
 
 use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::{own, shared};
+use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
 /// An address in an environment of its own.
@@ -252,4 +253,21 @@ async fn each_way_to_fail_has_its_own_sentence() {
         full.contains("too many connections for role") && full.contains("No connection is free"),
         "{full}"
     );
+}
+
+#[tokio::test]
+async fn an_address_wins_over_pghostaddr() {
+    let ground = Ground::new(Tables::Installed).await;
+    let (port, _) = shared().await.tcp_port_and_password().unwrap();
+    let (user, password) = (&ground.login.name, &ground.login.password);
+    let name = ground.database.name();
+    let text = format!(
+        "hostaddr=127.0.0.1 port={port} user={user} password={password} dbname={name} sslmode=disable"
+    );
+    let ran = Place::new()
+        .with("UNSTUCK_DATABASE_URL", &text)
+        .with("PGHOSTADDR", "127.0.0.2")
+        .run(&["doctor", "--verbose"]);
+    let connected = format!("database: {name} on");
+    assert!(ran.output.contains(&connected), "{ran:?}");
 }

@@ -126,7 +126,7 @@ impl Credentials {
 
 /// Returns a header value that is left out of debug output, or `None` if the text cannot be sent.
 pub fn sensitive_header_value(text: &str) -> Option<HeaderValue> {
-    let mut value = HeaderValue::from_str(text).ok()?;
+    let mut value = HeaderValue::from_bytes(text.as_bytes()).ok()?;
     value.set_sensitive(true);
     Some(value)
 }

@@ -186,8 +186,8 @@ impl ReadOnlyHttpClient {
         let headers = headers.cloned().unwrap_or_default();
         let mut request = self.client.get(url).headers(headers);
         if let Some((name, account)) = account {
-            let value =
-                HeaderValue::from_str(account).map_err(|_| ProviderRequestError::NotSent)?;
+            let value = HeaderValue::from_bytes(account.as_bytes())
+                .map_err(|_| ProviderRequestError::NotSent)?;
             request = request.header(name, value);
         }
         match self.credentials.scheme {

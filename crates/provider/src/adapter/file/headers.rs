@@ -21,7 +21,7 @@ pub struct Headers(BTreeMap<String, String>);
 impl Headers {
     pub fn parse(&self, auth: Option<&Auth>, at: &Place<'_>) -> HeaderMap {
         let header = |(name, value): (&String, &String)| {
-            let value = HeaderValue::from_str(value)
+            let value = HeaderValue::from_bytes(value.as_bytes())
                 .map_err(|_| "the header's value contains characters that cannot be sent, such as a line break");
             at.key(name)
                 .check(parse_name(name, auth))
