@@ -18,7 +18,6 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-import commands
 import compared
 import cost
 import distant
@@ -32,7 +31,6 @@ from service import ROOT, Bench, Figures, psql
 
 # `cost` is last because the server goes on writing its large tables to disk.
 BENCHMARKS: dict[str, Callable[[Bench], Figures]] = {
-    "commands": commands.measure,
     "compared": compared.measure,
     "distant": distant.measure,
     "unrecorded": unrecorded.measure,

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures the CPU time that single commands cost PostgreSQL when the tables are small.
 
-That time goes into connecting, inspecting and planning, so every run of a command pays it. `all.py` measures one
-binary. To compare several in one run, give them to this script.
+That time goes into connecting, inspecting and planning, so every run of a command pays it. Give this script several
+binaries to compare them in one run.
 """
 
 import argparse
@@ -15,7 +15,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 
 from server import temporary_server
-from service import APPLY, Bench, Figures, Service, psql, require, table
+from service import APPLY, Bench, Service, psql, require, table
 from shop import open_shop, recent_sales
 
 SALES = 20
@@ -97,10 +97,6 @@ def describe(columns: dict[str, dict[str, float]]) -> str:
     labels = next(iter(columns.values()))
     rows = [[label, *(f"{means[label] * 1000:.0f} ms" for means in columns.values())] for label in labels]
     return f"Of {SALES} payments, {len(STUCK)} are stuck.\n\n{table(['command', *columns], rows)}"
-
-
-def measure(bench: Bench) -> Figures:
-    return {"commands": describe({"database CPU time": measure_binary(bench)})}
 
 
 def main() -> None:

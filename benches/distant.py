@@ -27,8 +27,8 @@ ROUND_TRIP_MS = 60
 MOST_CHECKS = 3
 # The shop's payments a second, by the number of stuck ones.
 SALES_PER_SECOND = {20: 1, 400: 10, 900: 2, 4_000: 100}
-# Several runs of `check` would compare only the newest part of a larger shop.
-MOST_STUCK_WITH_CHECK = 900
+# The quiet shop shows where the script is fastest. In the largest, `check` would compare only the newest part.
+LEFT_OUT = {900: ("check", "console"), 4_000: ("check",)}
 MOST_STATEMENTS = 500
 
 
@@ -167,6 +167,7 @@ def stage_incident(bench: Bench, count: int, kind: str) -> Iterator[Incident]:
 
 
 def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
+    skipped = (*skipped, *LEFT_OUT.get(count, ()))
     ratios = ""
     with stage_incident(bench, count, "production") as incident:
         # unstuck goes first. It lists the newest charges before each batch, and the mock has stopped selling.
@@ -180,7 +181,7 @@ def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
             f"\n\nPlan, request, approval and run together take {approved:.1f} s, which is {approved / script:.2f} "
             f"of the script's time. Without an approver, plan and run take {alone:.1f} s, or {alone / script:.2f}."
         )
-    if "check" not in skipped and count <= MOST_STUCK_WITH_CHECK:
+    if "check" not in skipped:
         with stage_incident(bench, count, "production") as incident:
             incident.check("the first `check`")
             incident.check("a repeated `check`")
@@ -188,8 +189,7 @@ def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
             incident.statements()
             before = len(incident.rows)
             incident.resume("production")
-            for row in incident.rows[before:]:
-                row[0] += ", after `check`"
+            del incident.rows[before:]  # The resume is listed above. Here it only ends the incident for the report.
             incident.report()
             rows += incident.rows
     if "console" not in skipped:
