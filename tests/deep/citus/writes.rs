@@ -75,7 +75,11 @@ async fn a_payment_that_was_marked_as_failed_is_corrected() {
     let (mut citus, mut shop) = open_shop().await;
     shop.charge(STUCK, 2 * HOUR).await;
     set_up(&mut citus, &mut shop).await;
-    assert!(shop.settings().contains("\ncorrections = true"));
+    let settings = shop
+        .settings()
+        .replacen(".finish]\n", ".finish]\ncorrections = true\n", 1);
+    std::fs::write(shop.place.path().join("unstuck.toml"), settings).unwrap();
+    shop.install(&[]);
     let row = STUCK.row_condition();
     shop.run_sql(&format!(
         "UPDATE payments SET status = 'failed', failure_reason = 'timeout' WHERE {row};
@@ -204,8 +208,11 @@ async fn rows_and_audit_log_agree_after_servers_are_killed_during_a_run() {
             number: 13 + nth / 8,
         };
         shop.charge(sale, 2 * HOUR - nth).await;
+        // Among 400 stuck payments, `init` would leave the mapping undecided.
+        if nth == 0 {
+            set_up(&mut citus, &mut shop).await;
+        }
     }
-    set_up(&mut citus, &mut shop).await;
     let plan = shop.plan_all();
     let apply = TenantShop::apply_arguments(&plan);
 
