@@ -161,7 +161,7 @@ async fn a_run_that_is_killed_at_any_await_sends_no_event_twice() {
     }
 }
 
-/// The benchmark of docs/about/measured.md.
+/// A benchmark, whose command is in CONTRIBUTING.md.
 #[ignore = "a benchmark"]
 #[tokio::test(flavor = "multi_thread")]
 async fn benchmark_against_a_shell_loop() {
