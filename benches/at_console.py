@@ -98,7 +98,8 @@ def end_incident(service: Service, order: str, record: Record) -> None:
         approve(service, record)
         record("the run, which starts by itself", lambda: console.wait_for("ok DONE"))
         console.press("Escape", "q quit")
-        record("the rest of the first listing", lambda: console.wait_for("last 72 h compared"))
+        label = "the wait until the provider's last 72 hours are compared"
+        record(label, lambda: console.wait_for("last 72 h compared"))
         record("the report: `e`", lambda: open_closed_report(console))
         console.press("Escape", "q quit")
         console.type(f"7{order}")

@@ -305,7 +305,7 @@ impl PurchasePage {
 
     pub fn dashboard_links(&self) -> Vec<&str> {
         let answered = self.answered.as_ref().filter(|_| self.others.is_none());
-        answered.map_or_default(|one| one.case.dashboard_links())
+        answered.map_or_default(|answer| answer.case.dashboard_links())
     }
 
     pub(crate) fn on_command(

@@ -139,7 +139,7 @@ pub(super) fn parse_server_url(url: &str) -> Result<PgConnectOptions, ClusterErr
             "must name a user and a host: postgres://USER@HOST/postgres",
         ));
     }
-    // The driver would prefer that address to the URL's host.
+    // sqlx would connect to PGHOSTADDR instead of the URL's host.
     if std::env::var_os("PGHOSTADDR").is_some_and(|address| !address.is_empty()) {
         return Err(refuse("cannot be used while PGHOSTADDR is set"));
     }

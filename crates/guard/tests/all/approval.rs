@@ -175,10 +175,12 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
     };
     assert_eq!(need(|_| ()), ApprovalRequirement::No);
     std::assert_matches!(
-        need(|one| one.disputed = Some("kim".to_owned())), ApprovalRequirement::Yes(why) if why.contains("disputed")
+        need(|evidence| evidence.disputed = Some("kim".to_owned())),
+        ApprovalRequirement::Yes(why) if why.contains("disputed")
     );
     std::assert_matches!(
-        need(|one| one.steps = vec![from_report()]), ApprovalRequirement::Yes(why) if why.contains("reports or events")
+        need(|evidence| evidence.steps = vec![from_report()]),
+        ApprovalRequirement::Yes(why) if why.contains("reports or events")
     );
 }
 

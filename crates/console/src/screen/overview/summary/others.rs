@@ -76,7 +76,7 @@ impl SummaryBuilder {
         let summaries = snapshot.live.iter();
         let oldest = summaries.min_by_key(|summary| summary.compared.map(|window| window.to));
         let extent = oldest.and_then(|summary| summary.describe_compared_period(at));
-        let extent = extent.map_or_default(|one| format!(" (last {one})"));
+        let extent = extent.map_or_default(|period| format!(" (last {period})"));
         let mut names = data.setup.context.terms.keys();
         let provider = match (names.next(), names.next()) {
             (Some(one), None) => one.as_str(),
