@@ -36,7 +36,9 @@ CREATE TABLE IF NOT EXISTS unstuck.action_log (
   CHECK ((entry = 'outcome') = (intent_id IS NOT NULL))
 );
 COMMENT ON TABLE unstuck.action_log IS 'The audit log of intents and their outcomes. Append-only. hash = sha256(prev_hash || unstuck.log_text(row)).';
-CREATE UNIQUE INDEX IF NOT EXISTS uq_action_log_outcome ON unstuck.action_log (intent_id) WHERE entry = 'outcome';
+-- The condition `entry = 'outcome'` would select the same rows. But a query about one record's outcomes could then use this index,
+-- and a plan that was made for a nearly empty log would read all of it.
+CREATE UNIQUE INDEX IF NOT EXISTS uq_action_log_intent ON unstuck.action_log (intent_id) WHERE intent_id IS NOT NULL;
 CREATE INDEX IF NOT EXISTS ix_action_log_record ON unstuck.action_log (scope, key, id);
 CREATE INDEX IF NOT EXISTS ix_action_log_at ON unstuck.action_log (at);
 

@@ -51,6 +51,33 @@ async fn open_payments_are_read_without_a_scan_for_each_record_or_rule() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn reading_a_record_does_not_scan_the_outcomes_of_other_records() {
+    let mut shop = Shop::open().await;
+    let store = shop.ground.store();
+    let records = vec![RecordId::new("acme", "k-106"); 10];
+    // The session plans its queries while the audit log is nearly empty, as at the start of a first incident.
+    Box::pin(store.load_records_with_history(&records))
+        .await
+        .unwrap();
+    shop.ground
+        .run(
+            "SELECT unstuck.append('outcome', call, 'done', NULL, unstuck.append('intent', call, NULL, NULL, NULL, NULL), NULL)
+             FROM generate_series(1, 500) n, jsonb_build_object('action', 'adopt', 'scope', 'acme', 'key', 'other-' || n) call",
+        )
+        .await;
+    let read = Box::pin(store.load_records_with_history(&records)).await;
+    assert_eq!(read.unwrap().iter().flatten().count(), 10);
+
+    drop(store);
+    wait_for_count(&mut shop, OUR_SESSIONS, 0).await;
+    let is_reported = "SELECT count(*) FROM pg_stat_user_indexes WHERE indexrelname = 'ix_action_log_record' AND idx_scan >= 20";
+    wait_for_count(&mut shop, is_reported, 1).await;
+    let outcomes_read =
+        "SELECT idx_tup_read FROM pg_stat_user_indexes WHERE indexrelname = 'uq_action_log_intent'";
+    assert_eq!(shop.ground.number(outcomes_read).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_killed_run_stops_its_batch_and_can_be_continued() {
     let mut shop = Shop::open().await;
     if shop.ground.major_version().await < 14 || !cfg!(target_os = "linux") {

@@ -143,6 +143,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "migrations/4_functions",
             "migrations/5_corrections",
             "migrations/9_further_records",
+            "migrations/9_outcome_index",
             "log",
             "evidence",
             "actions",
