@@ -114,10 +114,7 @@ class Incident:
         return seconds + self.seconds
 
     def resume_at_console(self) -> None:
-        def record(label: str, work: Callable[[], object]) -> object:
-            return self.record(f"in the console, {label}", work)
-
-        end_incident(self.shop.service, f"order-{self.stuck[-1]}", record)
+        end_incident(self.shop.service, f"order-{self.stuck[-1]}", self.record)
         self.require_all_finished()
 
     def require_all_finished(self) -> None:
@@ -169,6 +166,7 @@ def stage_incident(bench: Bench, count: int, kind: str) -> Iterator[Incident]:
 def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
     skipped = (*skipped, *LEFT_OUT.get(count, ()))
     ratios = ""
+    console = ""
     with stage_incident(bench, count, "production") as incident:
         # unstuck goes first. It lists the newest charges before each batch, and the mock has stopped selling.
         approved = incident.resume("production")
@@ -195,9 +193,10 @@ def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
     if "console" not in skipped:
         with stage_incident(bench, count, "production") as incident:
             incident.resume_at_console()
-            rows += incident.rows
+            # An open console also polls and compares, so its round trips and requests are not those of one job.
+            console = "\n\n" + table(["in the console", "time"], [row[:2] for row in incident.rows])
     setting = f"Of {sold:,} payments in two hours, {count:,} are stuck within half an hour."
-    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratios}"
+    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratios}{console}"
 
 
 def measure_sizes(bench: Bench, counts: Sequence[int], skipped: Sequence[str] = ()) -> str:
