@@ -17,3 +17,5 @@ mod plan_file;
 #[cfg(test)]
 #[cfg(test)]
 mod samples;
+#[cfg(test)]
+mod uncharged;
