@@ -90,6 +90,7 @@ async fn whatever_is_done_to_a_row_names_that_row() {
             "DO $$ DECLARE c name; BEGIN FOR c IN SELECT conname FROM pg_constraint WHERE conrelid = 'unstuck.action_log'::regclass \
              AND contype IN ('c', 'f', 'p') ORDER BY contype = 'p' LOOP \
              EXECUTE format('ALTER TABLE unstuck.action_log DROP CONSTRAINT %I', c); END LOOP; END $$; \
+             DROP INDEX unstuck.uq_action_log_intent; \
              ALTER TABLE unstuck.action_log ALTER operator DROP NOT NULL, ALTER hash DROP NOT NULL, ALTER prev_hash DROP NOT NULL",
         )
         .await;
