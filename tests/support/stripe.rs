@@ -42,6 +42,8 @@ pub enum Card {
 #[derive(Clone)]
 pub struct Stripe {
     account: Arc<Mutex<Account>>,
+    /// Each request of the product locks this before it reads the account.
+    turn: Arc<Mutex<()>>,
     for_product: MockServer,
     for_service: MockServer,
 }
@@ -49,18 +51,28 @@ pub struct Stripe {
 impl Stripe {
     pub async fn start() -> Self {
         let account = Arc::new(Mutex::new(Account::default()));
-        let shared = Arc::clone(&account);
-        let for_product =
-            MockServer::start(move |request| read::respond(&shared.lock().unwrap(), request)).await;
+        let turn = Arc::new(Mutex::new(()));
+        let (shared, shared_turn) = (Arc::clone(&account), Arc::clone(&turn));
+        let for_product = MockServer::start(move |request| {
+            let _turn = shared_turn.lock().unwrap();
+            read::respond(&shared.lock().unwrap(), request)
+        })
+        .await;
         let shared = Arc::clone(&account);
         let for_service =
             MockServer::start(move |request| write::respond(&mut shared.lock().unwrap(), request))
                 .await;
         Self {
             account,
+            turn,
             for_product,
             for_service,
         }
+    }
+
+    /// Makes the product's requests wait until the guard is dropped, so that they see several changes as one.
+    pub fn hold_requests(&self) -> MutexGuard<'_, ()> {
+        self.turn.lock().unwrap()
     }
 
     /// Shortens the pages, so that even a few objects need paging.

@@ -23,6 +23,7 @@ pub async fn start(shop: &Shop) -> Stripe {
 }
 
 pub fn show(stripe: &Stripe, shop: &Shop, opened_at: i64) {
+    let _held = stripe.hold_requests();
     stripe.set_objects(Vec::new());
     for (order, attempt) in shop.attempts() {
         let (name, cents) = (&attempt.name, attempt.cents);
