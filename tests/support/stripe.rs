@@ -70,7 +70,7 @@ impl Stripe {
         }
     }
 
-    /// Makes the product's requests wait until the guard is dropped, so that they see several changes as one.
+    /// Makes the product's requests wait until the returned lock is dropped, so that they see several changes as one.
     pub fn hold_requests(&self) -> MutexGuard<'_, ()> {
         self.turn.lock().unwrap()
     }

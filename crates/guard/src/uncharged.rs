@@ -270,7 +270,7 @@ impl RecordWithHistory {
         let now = self.at.max(self.newest_provider_look_up()?.started_at);
         let own_wait = time::time_until(look_again, now);
         if look_again > gap.after(now) {
-            // Only a lookup that starts later counts, and `own_wait` is rounded down.
+            // A lookup counts only if it starts after `look_again`, and `own_wait` is rounded down to whole seconds.
             return Some(ProofWait::Settling(Seconds(own_wait.0 + 1)));
         }
         // The table's wait shows how long ago the first lookup was. With gaps of 120 s here and 300 s in the database,

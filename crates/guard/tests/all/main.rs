@@ -15,7 +15,6 @@ mod plan;
 #[cfg(test)]
 mod plan_file;
 #[cfg(test)]
-#[cfg(test)]
 mod samples;
 #[cfg(test)]
 mod uncharged;
