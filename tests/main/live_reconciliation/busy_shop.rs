@@ -260,6 +260,36 @@ async fn a_run_finds_a_second_charge_that_a_lagging_index_lacks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_shop_that_is_just_quiet_enough_is_listed_once_for_a_small_plan_and_its_run() {
+    const PAGES: u32 = 25;
+    let mut shop = Shop::open().await;
+    let sales = format!(
+        "INSERT INTO pays (id, cart, intent, state, made)
+         SELECT n, 'ord-' || n, 'pi_' || n, 'paid', now() - interval '1 second' * (n - 9000) FROM generate_series(10001, 10000 + {PAGES} * 100) n"
+    );
+    shop.ground.run(&sales).await;
+    for order in 10_001..=10_000 + PAGES * 100 {
+        shop.pay(&order.to_string(), Some(order), i64::from(order) - 9_000);
+    }
+    for order in 100..113 {
+        let ago = HOUR - i64::from(order - 100) * 90;
+        shop.charge_row(order, "", "open", ago).await;
+    }
+    shop.stripe.clone().with_search_lag(HOUR / 2);
+    let place = shop.operators_machine_with(FINISH).await;
+    let planned = plan(&place, 0);
+    assert_eq!(count_planned(&planned), 13);
+    assert_eq!(count_left_to_run(&planned), 0);
+
+    shop.pay("again_111", Some(111), 1);
+    shop.stripe.take_requests();
+    apply(&place, &planned, 1);
+    assert_eq!(shop.open_orders().await, "ord-111");
+    let pages = shop.stripe.take_requests_to("/v1/charges");
+    assert!(pages < usize::try_from(PAGES).unwrap(), "{pages} pages");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_lists_the_last_hour_or_says_up_to_when_it_holds() {
     let mut shop = after_a_crash().await;
     for order in [300, 301] {

@@ -13,6 +13,7 @@ use payments::query::ProviderLookUpQuery;
 use super::{BatchLookup, OwnCharges, Subject};
 use crate::lookup::mode::LookupPurpose;
 use lists::Listing;
+use searches::AttemptPeriods;
 
 pub(crate) use ahead::{PlannedCharge, ReadAhead, ReadAheadRequest};
 
@@ -63,8 +64,10 @@ async fn read_in_cheapest_way<'q>(
     if !prefers_search {
         listing = Box::pin(lookup.weigh_listing(subjects)).await;
     }
+    let mut attempt_sales = 0;
     if lookup.may_share_searches() && !listing.as_ref().is_some_and(Listing::is_short) {
-        let busy = lookup.busy_periods(subjects).await;
+        let AttemptPeriods { busy, quiet_sales } = lookup.weigh_attempt_periods(subjects).await;
+        attempt_sales = quiet_sales;
         if let Some(settled) = Box::pin(lookup.settle_by_searches(subjects, busy)).await {
             return Some(settled);
         }
@@ -72,7 +75,8 @@ async fn read_in_cheapest_way<'q>(
     if prefers_search {
         listing = Box::pin(lookup.weigh_listing(subjects)).await;
     }
-    Some(Box::pin(lookup.settle_by_lists(subjects, listing?)).await)
+    let listing = listing.filter(|listing| listing.is_cheaper_than_each(attempt_sales))?;
+    Some(Box::pin(lookup.settle_by_lists(subjects, listing)).await)
 }
 
 /// Whether a charge has succeeded, is for the payment's price, and has no refund.

@@ -25,11 +25,15 @@ const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 
 /// How many of the shop's paid payments a list may have to page through for each payment of the plan. This is a page
 /// and a half. Without the list, a payment costs half a request to a whole one in the plan, and most of another in the run.
-const MAX_LISTED_CHARGES_PER_PAYMENT: usize = 150;
+const MAX_LISTED_CHARGES_PER_PAYMENT: u64 = 150;
 
 /// The same where searches can find the charges. They cost a tenth of a request for each payment, in the plan and again
 /// in the run, and a provider allows about half as many of them as of pages.
-const MAX_LISTED_CHARGES_BESIDE_SEARCHES: usize = 40;
+const MAX_LISTED_CHARGES_BESIDE_SEARCHES: u64 = 40;
+
+/// How often lookups one by one list the time of the attempts, at the least: as intents and as charges, in the plan and
+/// again in the run. A shared list is read once, and kept.
+const READINGS_OF_ATTEMPTS: u64 = 4;
 
 /// The time limit of a plan's listing. It is long, because the listing is known to be cheaper than what it replaces.
 const PLAN_LISTING_TIME_LIMIT: Duration = Duration::from_mins(15);
@@ -39,14 +43,22 @@ const LONG_LISTING: Seconds = Seconds(60);
 /// The periods that a batch has to list before the lists can answer for it.
 pub(super) struct Listing {
     gaps: Vec<TimeWindow>,
-    /// The shop's paid payments in those periods, for each payment that will share the list.
-    paid_per_payment: usize,
+    /// The shop's paid payments in those periods.
+    sales: u64,
+    /// The payments that will share the list.
+    payments: u64,
 }
 
 impl Listing {
     /// Whether listing costs little more than searching would.
     pub fn is_short(&self) -> bool {
-        self.paid_per_payment < MAX_LISTED_CHARGES_BESIDE_SEARCHES
+        self.sales < self.payments * MAX_LISTED_CHARGES_BESIDE_SEARCHES
+    }
+
+    /// Whether listing costs less than looking the payments up one by one, which would list `attempt_sales` too.
+    pub fn is_cheaper_than_each(&self, attempt_sales: u64) -> bool {
+        self.sales
+            < self.payments * MAX_LISTED_CHARGES_PER_PAYMENT + attempt_sales * READINGS_OF_ATTEMPTS
     }
 }
 
@@ -60,7 +72,7 @@ impl BatchLookup<'_> {
     }
 
     /// Returns those periods of the orders' lifetimes that have not been listed yet. Returns `None` if lists cannot
-    /// answer, or if looking the payments up one by one is faster.
+    /// answer, or if those periods are too long.
     pub(super) async fn weigh_listing(&self, subjects: &[Subject<'_>]) -> Option<Listing> {
         if !self.can_use_lists().await {
             return None;
@@ -86,10 +98,10 @@ impl BatchLookup<'_> {
         }
         let oldest_first: Vec<TimeWindow> = gaps.iter().rev().copied().collect();
         let counts = self.store.count_paid_payments(&oldest_first).await.ok()?;
-        let paid_per_payment = usize::try_from(counts.into_iter().sum::<u64>()).ok()? / payments;
-        (paid_per_payment < MAX_LISTED_CHARGES_PER_PAYMENT).then_some(Listing {
+        Some(Listing {
             gaps,
-            paid_per_payment,
+            sales: counts.into_iter().sum(),
+            payments: u64::try_from(payments).ok()?,
         })
     }
 

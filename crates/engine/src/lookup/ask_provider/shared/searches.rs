@@ -34,6 +34,15 @@ pub(super) struct PaymentSearch {
 
 pub(super) type PaymentSearches = BTreeMap<RecordId, PaymentSearch>;
 
+/// The periods in which some payments were attempted.
+#[derive(Default)]
+pub(super) struct AttemptPeriods {
+    /// Those in which the shop sold more than the list of a lookup can hold.
+    pub busy: Vec<TimeWindow>,
+    /// The shop's paid payments in the others.
+    pub quiet_sales: u64,
+}
+
 impl BatchLookup<'_> {
     pub(super) fn may_share_searches(&self) -> bool {
         (self.mode.is_for_large_plan() || self.mode.purpose == LookupPurpose::Report)
@@ -51,21 +60,23 @@ impl BatchLookup<'_> {
         (self.may_share_searches() && are_within).then_some(periods)
     }
 
-    /// Returns those periods of the payments' attempts in which the shop sold more than the list of a lookup can hold.
-    pub(super) async fn busy_periods(&self, subjects: &[Subject<'_>]) -> Vec<TimeWindow> {
+    pub(super) async fn weigh_attempt_periods(&self, subjects: &[Subject<'_>]) -> AttemptPeriods {
         let provider = self.account.provider();
         let settle = provider.key_retention_and_delays().settle;
         let attempts = subjects.iter().filter_map(|subject| subject.sent.window);
         let mut periods =
             merge_touching_windows(attempts.map(|window| window.with_provider_margins(settle)));
         periods.reverse();
-        let Ok(counts) = self.store.count_paid_payments(&periods).await else {
-            return Vec::new();
-        };
-        (periods.into_iter().zip(counts))
-            .filter(|(_, paid)| *paid > provider.most_charges_listed_for_lookup())
-            .map(|(period, _)| period)
-            .collect()
+        let counts = self.store.count_paid_payments(&periods).await;
+        let mut weighed = AttemptPeriods::default();
+        for (period, sales) in periods.into_iter().zip(counts.unwrap_or_default()) {
+            if sales > provider.most_charges_listed_for_lookup() {
+                weighed.busy.push(period);
+            } else {
+                weighed.quiet_sales += sales;
+            }
+        }
+        weighed
     }
 
     /// Searches for the payments of these periods. Returns `None` if that finds too few of them to be of use.
