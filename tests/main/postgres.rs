@@ -11,6 +11,7 @@ mod forged_calls;
 mod hostile_logins;
 pub mod installed;
 mod polling;
+mod reading_together;
 mod report_evidence;
 mod search;
 mod statements;

@@ -144,12 +144,21 @@ impl Schema {
         let alone = format!(
             "({scope}::text = {KEYLESS_PAYMENT_SCOPE_SQL} AND {is_named} AND NOT {alias}.has_record)"
         );
+        if self.has_payments_with_and_without_record() {
+            return format!("({linked} OR {alone})");
+        }
         match self.payment_to_record_link() {
             PaymentToRecordLink::None => alone,
-            PaymentToRecordLink::Key { .. } if self.is_record_link_not_null() => linked,
-            PaymentToRecordLink::Key { .. } | PaymentToRecordLink::Shared { .. } => {
-                format!("({linked} OR {alone})")
-            }
+            PaymentToRecordLink::Key { .. } | PaymentToRecordLink::Shared { .. } => linked,
+        }
+    }
+
+    /// Whether an operation's payments are searched for in two ways, of which the scope may rule one out.
+    pub fn has_payments_with_and_without_record(&self) -> bool {
+        match self.payment_to_record_link() {
+            PaymentToRecordLink::None => false,
+            PaymentToRecordLink::Key { .. } => !self.is_record_link_not_null(),
+            PaymentToRecordLink::Shared { .. } => true,
         }
     }
 

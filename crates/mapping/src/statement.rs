@@ -6,6 +6,9 @@ pub use sqltext::sql_if_safe_to_batch;
 
 use crate::working_set::Subset;
 
+/// The column in which the result of [`Checked::for_each`] says which values a row is for. The first have the number 1.
+pub const POSITION_COLUMN: &str = "unstuck_position";
+
 /// An entry of a statement's WITH list that can read its rows by key.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct KeyedEntry {
@@ -25,6 +28,8 @@ pub struct Checked {
     parameters: u16,
     is_batchable: bool,
     keyed: Arc<[KeyedEntry]>,
+    /// The length of the entries for the mapped relations, with which `sql` begins. Only they hold a team's own SQL.
+    relations_length: usize,
 }
 
 impl Checked {
@@ -38,11 +43,13 @@ impl Checked {
             sql: sql.into(),
             parameters,
             keyed: Arc::default(),
+            relations_length: 0,
         }
     }
 
-    pub(super) fn with_keyed_entries(self, entries: Vec<KeyedEntry>) -> Self {
+    pub(super) fn with_relations(self, length: usize, entries: Vec<KeyedEntry>) -> Self {
         Self {
+            relations_length: length,
             // The name of a key's column is the only text that a lookup adds.
             is_batchable: self.is_batchable
                 && entries.iter().all(|entry| !entry.lookup.contains(';')),
@@ -85,6 +92,33 @@ impl Checked {
             sql: sql.into(),
             parameters,
             keyed: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the statement that runs this named query once for each position of some lists. The text parameters with
+    /// these numbers take the lists, and the others keep their meaning.
+    #[must_use]
+    pub fn for_each(&self, parameters: &[usize]) -> Self {
+        let (relations, query) = self.sql.split_at(self.relations_length);
+        let mut query = query.to_owned();
+        let (mut lists, mut columns) = (Vec::new(), Vec::new());
+        for number in parameters {
+            let column = format!("unstuck_value_{number}");
+            query = query.replace(&format!("${number}"), &format!("unstuck_each.{column}"));
+            // The subquery hides the list's length. A plan for these values would otherwise seem to cost ten times as much
+            // as a general one, which the server would then prefer however bad it is.
+            lists.push(format!("(SELECT ${number}::text[])"));
+            columns.push(column);
+        }
+        let (lists, columns) = (lists.join(", "), columns.join(", "));
+        let sql = format!(
+            "SELECT found.*, unstuck_each.{POSITION_COLUMN} \
+             FROM unnest({lists}) WITH ORDINALITY AS unstuck_each ({columns}, {POSITION_COLUMN}) \
+             CROSS JOIN LATERAL (\n{relations}{query}\n) found"
+        );
+        Self {
+            sql: sql.into(),
             ..self.clone()
         }
     }

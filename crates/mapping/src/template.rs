@@ -84,9 +84,11 @@ impl<'s> QueryTemplates<'s> {
             own.push_str(&known.unwrap_or_else(|| format!("{{{after}")));
         }
         let WithList { entries, keyed } = self.relation_ctes(&own, &subsets);
-        let sql = prepend_ctes(&entries, own.trim_end());
+        let (relations, query) = open_with_list(&entries, own.trim_end());
+        let sql = format!("{relations}{query}");
         // The parameters are counted in the template, because a placeholder may leave one out.
-        Ok(Checked::from_generated_sql(file, sql, &(kept + &own)).with_keyed_entries(keyed))
+        let checked = Checked::from_generated_sql(file, sql, &(kept + &own));
+        Ok(checked.with_relations(relations.len(), keyed))
     }
 
     /// Expands `{payments: open}` to the name of an entry. A subset that no index finds gets one of its own.
@@ -481,12 +483,12 @@ fn select_list(columns: &[&(String, String)], version: Option<&str>) -> String {
     list.join(", ")
 }
 
-/// Returns the SQL statement with these common table expressions added at the start of its WITH list.
-fn prepend_ctes(entries: &[String], sql: &str) -> String {
+/// Returns the start of a WITH list with these entries, and the part of `sql` that has to follow it.
+fn open_with_list<'s>(entries: &[String], sql: &'s str) -> (String, &'s str) {
     match (entries.join(",\n"), sql.strip_prefix("WITH")) {
-        (none, _) if none.is_empty() => sql.to_owned(),
-        (entries, Some(rest)) => format!("WITH {entries},\n{}", rest.trim_start()),
-        (entries, None) => format!("WITH {entries}\n{sql}"),
+        (none, _) if none.is_empty() => (none, sql),
+        (entries, Some(rest)) => (format!("WITH {entries},\n"), rest.trim_start()),
+        (entries, None) => (format!("WITH {entries}\n"), sql),
     }
 }
 

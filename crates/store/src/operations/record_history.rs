@@ -1,5 +1,6 @@
 //! Reads one operation with its lookups, its timeline and its approvals.
 
+mod grouping;
 mod plan_facts;
 mod related;
 
@@ -12,7 +13,8 @@ use crate::options::StoreClientKind;
 use crate::postgres::PgStore;
 use crate::rows::{Field, ResultRowReader};
 use crate::sql::reading::{
-    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+    PrefetchRequests, ReadOnlyConnection, RequestGroup, SqlParameter, StatementRequest,
+    TransactionAfterPrefetch,
 };
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_history::RecordWithHistory;
@@ -241,9 +243,9 @@ impl PgStore {
         let mut requests = Vec::from_iter(bound.named_query_request(NamedQuery::Environment, &[]));
         requests
             .extend(bound.named_query_request(NamedQuery::PlanFacts, &plan_facts::parameters(ids)));
-        for query in &wanted {
-            requests.extend(query.statement_requests(bound));
-        }
+        let each = (wanted.iter()).map(|query| (query.id, query.statement_requests(bound)));
+        let groups = grouping::group_requests(&bound.schema, each);
+        requests.extend(groups.iter().map(RequestGroup::request));
         let is_complete = wanted
             .iter()
             .all(|query| query.known.strange_keys.is_empty());
@@ -267,6 +269,7 @@ impl PgStore {
                 Box::pin(related::find(reading, search, ids, rowless, purpose)).await?;
                 reading.prefetch(requests).await;
             }
+            Box::pin(reading.fetch_groups(&groups)).await;
             let asking = &mut QueryTransaction { bound, reading };
             let mut places: Vec<Environment> = asking
                 .run_optional_query(NamedQuery::Environment, &[])
@@ -313,10 +316,12 @@ impl PgStore {
         }
         let bound = &*self.get_or_inspect_database().await?;
         let query = NamedQuery::RecordApprovals;
-        let requests = (ids.iter())
-            .filter_map(|id| bound.named_query_request(query, &approval_parameters(id)));
+        let request = |id| bound.named_query_request(query, &approval_parameters(id));
+        let groups = RequestGroup::sort(ids.iter().filter_map(request));
+        let requests = groups.iter().map(RequestGroup::request);
         let ahead = PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit);
         let work = async |reading: &mut ReadOnlyConnection| {
+            Box::pin(reading.fetch_groups(&groups)).await;
             let asking = &mut QueryTransaction { bound, reading };
             let mut all = Vec::with_capacity(ids.len());
             for id in ids {

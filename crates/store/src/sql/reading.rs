@@ -9,6 +9,7 @@ mod prefetch;
 mod request;
 mod script;
 mod server_warnings;
+mod together;
 mod yielding;
 
 use std::collections::VecDeque;
@@ -43,6 +44,7 @@ use request::StatementExecutionMode;
 pub(crate) use request::{PrefetchRequests, StatementRequest, TransactionAfterPrefetch};
 use script::PreparedStatements;
 use server_warnings::ServerWarnings;
+pub(crate) use together::RequestGroup;
 use yielding::LockWatch;
 
 const BEGIN_READ_ONLY_SQL: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
@@ -438,15 +440,22 @@ impl ReadOnlyConnection {
         &mut self,
         request: &StatementRequest,
     ) -> Result<Vec<T>, StoreError> {
-        let rows = match self.take_prefetched_result(request) {
-            Some(rows) => rows?,
-            None => self.send_request(request).await?,
-        };
+        let rows = self.fetch_undecoded(request).await?;
         let what = request.checked.source_file_name();
         // Each row is freed once it is read, so that a large result is not held twice.
         rows.into_iter()
             .map(|row| ResultRowReader::new(what, &row).get_by_position(0))
             .collect()
+    }
+
+    async fn fetch_undecoded(
+        &mut self,
+        request: &StatementRequest,
+    ) -> Result<Vec<PgRow>, StoreError> {
+        match self.take_prefetched_result(request) {
+            Some(rows) => rows,
+            None => self.send_request(request).await,
+        }
     }
 
     async fn send_request(&mut self, request: &StatementRequest) -> Result<Vec<PgRow>, StoreError> {
@@ -541,10 +550,7 @@ impl ReadOnlyConnection {
     /// Checks that the server accepts a statement, without running it.
     pub(crate) async fn validate_statement(&mut self, checked: &Checked) -> Result<(), StoreError> {
         let request = StatementRequest::validate_only(checked);
-        match self.take_prefetched_result(&request) {
-            Some(rows) => rows.map(drop),
-            None => self.send_request(&request).await.map(drop),
-        }
+        self.fetch_undecoded(&request).await.map(drop)
     }
 
     /// Returns the server's description of a prepared query.
