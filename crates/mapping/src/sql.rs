@@ -77,7 +77,12 @@ pub(super) fn cast_id_for_comparison(type_name: &str, value: &str) -> String {
 /// type becomes NULL.
 pub(super) fn cast_id_to_type(type_name: &str, value: &str) -> String {
     let when = |fits: &str, cast: &str| {
-        format!("CASE WHEN {value}::text ~ '{fits}' THEN {value}::text::{cast} END")
+        let case = format!("CASE WHEN {value}::text ~ '{fits}' THEN {value}::text::{cast} END");
+        // The planner cannot know a subquery's value, so a scan would match the pattern again for every row.
+        if value.starts_with("(SELECT ") {
+            return format!("(SELECT {case})");
+        }
+        case
     };
     match type_name {
         "uuid" => when(

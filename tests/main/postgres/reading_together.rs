@@ -105,3 +105,22 @@ async fn a_mapping_keeps_its_texts_and_a_bad_row_spoils_only_its_own_timeline() 
         expected.map(|(euros, is_known)| (format!("EUR {euros}.00"), is_known))
     );
 }
+
+#[tokio::test]
+async fn a_scan_for_an_order_converts_its_id_only_once() {
+    let tables = TABLES
+        .replace("cart text", "cart bigint")
+        .replace("'cart-' || n", "n");
+    let mut shop = ShopBuilder::new(&tables, MAPPING).await;
+    let grant = "GRANT SELECT ON sales, steps TO PUBLIC";
+    shop.ground.run(grant).await;
+    let server = shop.store().get_or_load_server_info().await.unwrap();
+    let timeline = &server.sql["questions/get_timeline.sql"];
+    let prepare = format!("PREPARE timeline (text, text, bigint, text) AS {timeline}");
+    shop.ground.run(&prepare).await;
+
+    let explain = sqlx::query_scalar("EXPLAIN EXECUTE timeline ('payment', '1', 10, NULL)");
+    let plan: Vec<String> = explain.fetch_all(&mut shop.ground.admin).await.unwrap();
+    let filter = plan.iter().find(|line| line.contains("cart = ")).unwrap();
+    assert!(!filter.contains('~'), "{filter}");
+}
