@@ -9,6 +9,7 @@ use demo::cluster::Cluster;
 use engine::service_store::ServiceStore;
 use guard::action::RequestedAction;
 use guard::log::{Outcome, RefusedActionEvent};
+use guard::record_history::RecordWithHistory;
 use monitor::snapshot::Signal;
 use nix::sys::signal::Signal::{SIGUSR1, SIGUSR2};
 use payments::ids::{Operator, RecordId};
@@ -20,7 +21,7 @@ use store::options::StoreOptions;
 use store::watch::background::BackgroundWorkOutcome;
 
 use super::standby::until;
-use crate::support::acting::act;
+use crate::support::acting::{act, arm, found_paid};
 use crate::support::cluster;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables, demo, policy};
@@ -76,6 +77,25 @@ impl Pooler {
         }
     }
 
+    async fn wait_until_open(&self) {
+        let address = ("127.0.0.1", self.port);
+        while tokio::net::TcpStream::connect(address).await.is_err() {
+            tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        }
+    }
+
+    fn store(&self, ground: &Ground) -> ServiceStore {
+        let (user, name) = (&ground.login.name, ground.database.name());
+        let address =
+            SecretString::from(format!("postgres://{user}@127.0.0.1:{}/{name}", self.port));
+        let mut options = StoreOptions::from_address(
+            PgConnectionSettings::parse_with_environment(Some(&address), &|_| None).unwrap(),
+        );
+        options.policy = policy();
+        options.environment = Some(demo());
+        ServiceStore::new(options)
+    }
+
     fn signal(&self, signal: nix::sys::signal::Signal) {
         nix::sys::signal::kill(
             nix::unistd::Pid::from_raw(self.process.id().try_into().unwrap()),
@@ -121,16 +141,7 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
         .await
         .unwrap();
 
-    let address = SecretString::from(format!(
-        "postgres://{user}@127.0.0.1:{}/{name}",
-        pooler.port
-    ));
-    let mut options = StoreOptions::from_address(
-        PgConnectionSettings::parse_with_environment(Some(&address), &|_| None).unwrap(),
-    );
-    options.policy = policy();
-    options.environment = Some(demo());
-    let store = ServiceStore::new(options);
+    let store = pooler.store(&ground);
     for _ in 0..3 {
         let snapshot = store.poll().await.unwrap();
         assert_eq!(
@@ -143,6 +154,11 @@ async fn a_pooler_in_transaction_mode_is_served_and_others_keep_their_statements
     }
     assert_eq!(store.cached_server_info().unwrap().off, Vec::new());
     assert_eq!(store.cached_server_info().unwrap().read_only, None);
+    let ids = ["k-106", "missing", "k-102"].map(|key| RecordId::new("acme", key));
+    let records = Box::pin(store.load_records_with_history(&ids)).await;
+    let id_of = |record: Option<RecordWithHistory>| Some(record?.detail.record.id);
+    let found: Vec<_> = records.unwrap().into_iter().map(id_of).collect();
+    assert_eq!(found, [Some(ids[0].clone()), None, Some(ids[2].clone())]);
     let event = RefusedActionEvent {
         operator: Operator::new("kim"),
         environment: "demo".to_owned(),
@@ -241,6 +257,50 @@ async fn a_pooler_with_one_connection_is_paused_and_restarted() {
 }
 
 #[tokio::test]
+async fn a_batch_goes_through_a_pooler_in_one_message_and_an_error_stops_only_its_own_payment() {
+    let cluster = cluster::own().await;
+    let mut ground = Ground::on_cluster(&cluster, Tables::Installed).await;
+    // The commit of the third payment fails. So does that of the first, unless it shares its message.
+    ground
+        .run(
+            "INSERT INTO idempotency_keys (scope, key, fingerprint, status, recovery_point, locked_until, order_id, provider, provider_key, provider_ref, created_at)
+             SELECT scope, 'k-' || n, fingerprint, status, recovery_point, locked_until, 'O-' || n, provider, 'pay:acme:k-' || n, 'ch_' || n, created_at
+             FROM idempotency_keys, generate_series(201, 204) n WHERE key = 'k-106';
+             INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, created_at)
+             SELECT 'P-' || n, 'O-' || n, scope, 'k-' || n, provider, status, n, currency, created_at
+             FROM payments, generate_series(201, 204) n WHERE key = 'k-106';
+             CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';
+             CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON payments INITIALLY DEFERRED FOR EACH ROW
+               WHEN (NEW.id = 'P-203' OR (NEW.id = 'P-201' AND current_query() !~ 'do_adopt.*do_adopt')) EXECUTE FUNCTION fail()",
+        )
+        .await;
+    let pooler = Pooler::start(&cluster, &ground.login.name, "transaction");
+    pooler.wait_until_open().await;
+    let store = pooler.store(&ground);
+    let mut changes = Vec::new();
+    for number in 201..=204 {
+        let record = found_paid(&store, &RecordId::new("acme", format!("k-{number}"))).await;
+        changes.push(arm(RequestedAction::Resume, &record).0);
+    }
+
+    let outcomes = store.execute_guarded_changes(changes).await;
+    std::assert_matches!(
+        outcomes[..],
+        [
+            Outcome::Done { .. },
+            Outcome::Done { .. },
+            Outcome::Refused { .. },
+            Outcome::Done { .. }
+        ]
+    );
+    let paid = "SELECT string_agg(id, ' ' ORDER BY id) FROM payments WHERE id LIKE 'P-20_' AND status = 'succeeded'";
+    assert_eq!(ground.text(paid).await, "P-201 P-202 P-204");
+    let open_intents = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' \
+        AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)";
+    assert_eq!(ground.number(open_intents).await, 0);
+}
+
+#[tokio::test]
 async fn install_works_twice_through_a_pooler_in_transaction_mode() {
     let cluster = cluster::own().await;
     let mut ground = Ground::on_cluster(&cluster, Tables::Installed).await;
@@ -252,12 +312,7 @@ async fn install_works_twice_through_a_pooler_in_transaction_mode() {
         ))
         .await;
     let pooler = Pooler::start(&cluster, &user, "transaction");
-    while tokio::net::TcpStream::connect(("127.0.0.1", pooler.port))
-        .await
-        .is_err()
-    {
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
-    }
+    pooler.wait_until_open().await;
     let address = format!(
         "postgres://{user}@127.0.0.1:{}/{}",
         pooler.port,

@@ -149,48 +149,40 @@ fn parse_call_response(
 }
 
 /// Makes several guarded calls in one round trip, and returns their responses in the same order. Each change has its own
-/// transaction. A failed call does not affect the others, unless the connection was lost.
+/// transaction. A failed call does not affect the others, unless the connection was lost. The message relies on nothing
+/// in its session, so it also works behind a transaction pooler.
 pub(crate) async fn call_guarded_functions(
     store: &PgStore,
     line: &mut DatabaseSession,
     calls: Vec<(String, Value)>,
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
-    let count = calls.len();
-    let mut answers = Vec::with_capacity(count);
     // A single call has no message to share, so it is sent with a bound parameter.
-    if count == 1 || line.pooling == ConnectionPoolingMode::Transaction {
-        for (function, arguments) in calls {
-            let answer = call_guarded_function(store, line, &function, arguments).await;
-            let is_lost = matches!(answer, Err(GuardedCallError::Lost(_)));
-            answers.push(answer);
-            if is_lost {
-                break;
-            }
-        }
-    } else {
-        if (calls.iter()).all(|(function, _)| APPENDING_FUNCTIONS.contains(&function.as_str())) {
-            answers = send_call_batch(store, line, &calls, APPENDS_PER_TRANSACTION).await;
-            // An error has undone its whole transaction, whose calls are now sent apart.
-            answers.pop_if(|last| {
-                matches!(
-                    last,
-                    Err(GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_))
-                )
-            });
-        }
-        // The server stops at the first error of a message, so the calls after it are sent again.
-        while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
-            let some = send_call_batch(store, line, rest, 1).await;
-            let goes_on = matches!(
-                some.last(),
-                Some(Err(
-                    GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_)
-                ))
-            );
-            answers.extend(some);
-            if !goes_on {
-                break;
-            }
+    if let [(function, arguments)] = calls.as_slice() {
+        return vec![call_guarded_function(store, line, function, arguments).await];
+    }
+    let mut answers = Vec::with_capacity(calls.len());
+    if (calls.iter()).all(|(function, _)| APPENDING_FUNCTIONS.contains(&function.as_str())) {
+        answers = send_call_batch(store, line, &calls, APPENDS_PER_TRANSACTION).await;
+        // An error has undone its whole transaction, whose calls are now sent apart.
+        answers.pop_if(|last| {
+            matches!(
+                last,
+                Err(GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_))
+            )
+        });
+    }
+    // The server stops at the first error of a message, so the calls after it are sent again.
+    while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
+        let some = send_call_batch(store, line, rest, 1).await;
+        let goes_on = matches!(
+            some.last(),
+            Some(Err(
+                GuardedCallError::Nothing(_) | GuardedCallError::Conflict(_)
+            ))
+        );
+        answers.extend(some);
+        if !goes_on {
+            break;
         }
     }
     let not_sent = || {
@@ -198,7 +190,7 @@ pub(crate) async fn call_guarded_functions(
             "An earlier call of the same batch failed.".to_owned(),
         ))
     };
-    answers.resize_with(count, not_sent);
+    answers.resize_with(calls.len(), not_sent);
     answers
 }
 
