@@ -9,7 +9,6 @@ use super::sql::quote_literal;
 use super::statement::Checked;
 use super::{ColumnRoleKind, Relation, Schema};
 use monitor::store_error::StoreError;
-use payments::time::Instant;
 
 /// A row counts as dated in the future once it is this many seconds ahead of the clock. Neighbouring time zones always
 /// differ by more.
@@ -65,24 +64,15 @@ pub(crate) fn application_time_zone_sql(schema: &Schema) -> String {
     }
 }
 
-/// Returns the name of the time zone that the team's application uses, and the seconds by which that zone was ahead of
-/// UTC at the given time.
-pub async fn fetch_application_time_zone(
-    schema: &Schema,
-    at: Instant,
-    reading: &mut impl Database,
-) -> Result<(String, i32), StoreError> {
+/// Returns the query for the `name` of the time zone that the team's application uses, and the seconds by which that zone
+/// was `ahead` of UTC at the time `$1`.
+pub fn application_time_zone_query(schema: &Schema) -> Checked {
     let select = format!(
-        "SELECT jsonb_build_array(z.name, extract(epoch FROM (z.at AT TIME ZONE z.name) - (z.at AT TIME ZONE 'UTC'))::bigint) AS zone \
-         FROM (SELECT {}::text AS name, to_timestamp({}) AS at) z",
-        application_time_zone_sql(schema),
-        at.timestamp()
+        "SELECT z.name, extract(epoch FROM (z.at AT TIME ZONE z.name) - (z.at AT TIME ZONE 'UTC'))::integer AS ahead \
+         FROM (SELECT {}::text AS name, $1::timestamptz AS at) z",
+        application_time_zone_sql(schema)
     );
-    let checked = Checked::from_generated_sql("the shop's time zone", select, "");
-    let document = reading.fetch_generated(&checked).await?;
-    serde_json::from_value(document).map_err(|error| StoreError::CannotAnswer {
-        why: format!("the shop's time zone could not be read: {error}"),
-    })
+    Checked::from_generated_sql("the shop's time zone", select, "$1")
 }
 
 /// Returns an SQL expression for the time zone of the timestamps in a table that `[finish]` writes.

@@ -259,7 +259,9 @@ impl<'a> ApplyPlanJob<'a> {
         if planned_external_command(&first.promises).is_some() {
             return 1;
         }
-        if self.rest.len() > BATCH_SIZE && self.verified.is_empty() && self.has_no_approval(1).await
+        if self.rest.len() > FIRST_BATCH_SIZE
+            && self.verified.is_empty()
+            && self.has_no_approval(1).await
         {
             return APPROVAL_REQUEST_BATCH_SIZE;
         }

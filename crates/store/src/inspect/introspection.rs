@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::postgres::PgStore;
-use crate::sql::reading::{ReadOnlyConnection, SqlParameter, expect_single_row};
+use crate::sql::reading::{
+    PrefetchRequests, ReadOnlyConnection, SqlParameter, StatementRequest, TransactionAfterPrefetch,
+    expect_single_row,
+};
 use mapping::database::{Database, ResultColumnTypes};
 use mapping::readiness::{self, MappingProblem};
 use mapping::statement::Checked;
@@ -81,7 +84,11 @@ impl Database for ReadOnlyConnection {
     }
 
     async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
-        ReadOnlyConnection::explain_query(self, checked).await
+        // A reader's inspection ends with a plan, and would need a round trip only to commit.
+        let request = StatementRequest::for_query_plan_only(checked, &[]);
+        let ahead = PrefetchRequests::new([request.clone()], TransactionAfterPrefetch::Commit);
+        self.prefetch(ahead).await;
+        self.fetch(&request).await
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::postgres::PgStore;
 use crate::rows;
 use crate::rows::{Field, ResultRowReader};
-use crate::sql::reading::{ReadOnlyConnection, SqlParameter};
+use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::cause::DoubleChargeCause;
@@ -31,6 +31,13 @@ const ORDER_NUMBER_SAMPLE: usize = 200;
 const MAX_ORDERS_PER_TERM: usize = 5;
 
 rows! { FoundOrder { id: "order_id", number: "order_number", status } }
+
+struct ZoneRow {
+    name: String,
+    ahead: i32,
+}
+
+rows! { ZoneRow { name, ahead } }
 
 fn search_text_parameter(text: &str) -> SqlParameter {
     SqlParameter::Text(text.trim().replace('\0', ""))
@@ -203,13 +210,13 @@ impl PgStore {
     /// Returns the shop's time zone as it was at the given time. `None` stands for UTC.
     pub async fn shop_time_zone(&self, at: Instant) -> Result<Option<ShopTimeZone>, StoreError> {
         let bound = self.get_or_inspect_database().await?;
-        let work = async |reading: &mut ReadOnlyConnection| {
-            mapping::zone::fetch_application_time_zone(&bound.schema, at, reading).await
-        };
-        let (name, offset) = self
-            .run_interactive_read(self.options.read_within, "reading the time zone", work)
+        let query = mapping::zone::application_time_zone_query(&bound.schema);
+        let request = StatementRequest::fetch_rows(&query, &[SqlParameter::At(at)]);
+        let (rows, _) = self
+            .fetch_alone(self.options.read_within, "reading the time zone", request)
             .await?;
-        Ok(ShopTimeZone::new(name, offset))
+        let ZoneRow { name, ahead } = expect_single_row(rows)?;
+        Ok(ShopTimeZone::new(name, ahead))
     }
 
     async fn search_by_id(&self, id: &str) -> Result<Vec<PaymentSearchMatch>, StoreError> {
