@@ -6,16 +6,14 @@ binaries to compare them in one run.
 """
 
 import argparse
-import os
 import sys
-import time
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from server import temporary_server
-from service import APPLY, Bench, Service, psql, require, table
+from server import ServerClock, temporary_server
+from service import APPLY, Bench, Service, require, table
 from shop import open_shop, recent_sales
 
 SALES = 20
@@ -38,32 +36,6 @@ READING = (
     Command("`findings`", ("findings",), "pi_5"),
     Command("`resume --all`", ("resume", "--all"), "--apply"),
 )
-
-
-class ServerClock:
-    """The CPU time of a server's ended sessions, which the kernel adds to the account of their parent process."""
-
-    def __init__(self, address: str) -> None:
-        folder = psql(address, "SHOW data_directory")
-        self.pid = Path(folder, "postmaster.pid").read_text().split()[0]
-
-    def has_sessions(self) -> bool:
-        for child in Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split():
-            try:
-                title = Path(f"/proc/{child}/cmdline").read_bytes()
-            except OSError:
-                return True
-            # A process that has ended has no title until its parent has collected it.
-            if not title or b"127.0.0.1" in title:
-                return True
-        return False
-
-    def seconds(self) -> float:
-        while self.has_sessions():
-            time.sleep(0.01)
-        fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
-        user, system = int(fields[13]), int(fields[14])
-        return (user + system) / os.sysconf("SC_CLK_TCK")
 
 
 def database_seconds(clock: ServerClock, service: Service, command: Command) -> float:

@@ -8,7 +8,7 @@ import argparse
 import json
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from http.client import HTTPConnection
@@ -18,7 +18,7 @@ from urllib.parse import urlencode
 sys.dont_write_bytecode = True
 
 from at_console import end_incident
-from server import temporary_server
+from server import ServerClock, temporary_server
 from service import APPLY, Bench, Figures, psql, require, table
 from shop import COST_COLUMNS, Result, Shop, choose_incident, open_shop, recent_sales
 from stripe_mock import RESPONSE_SECONDS
@@ -26,9 +26,17 @@ from stripe_mock import RESPONSE_SECONDS
 ROUND_TRIP_MS = 60
 MOST_CHECKS = 3
 # The shop's payments a second, by the number of stuck ones.
-SALES_PER_SECOND = {20: 1, 400: 10, 900: 2, 4_000: 100}
-# The quiet shop shows where the script is fastest. In the largest, `check` would compare only the newest part.
-LEFT_OUT = {900: ("check", "console"), 4_000: ("check",)}
+SALES_PER_SECOND = {20: 1, 60: 5, 400: 10, 900: 2, 1_500: 30, 4_000: 100}
+# The sizes whose jobs are listed one by one. In the largest, `check` would compare only the newest part.
+DETAILS = {400: ("check", "console"), 4_000: ("console",)}
+SUMMARY_COLUMNS = [
+    "stuck payments",
+    "sales a second",
+    "the script",
+    "with an approver",
+    "without",
+    "database CPU time for each payment",
+]
 MOST_STATEMENTS = 500
 
 
@@ -110,7 +118,6 @@ class Incident:
                 self.record("the approval: `resume --approve`", lambda: service.run_json(*approve))
             seconds += self.seconds
         self.record("the run: `resume --apply`", lambda: service.run_json(*apply))
-        self.require_all_finished()
         return seconds + self.seconds
 
     def resume_at_console(self) -> None:
@@ -163,49 +170,68 @@ def stage_incident(bench: Bench, count: int, kind: str) -> Iterator[Incident]:
         yield Incident(shop, stuck)
 
 
-def measure_size(bench: Bench, count: int, skipped: Sequence[str]) -> str:
-    skipped = (*skipped, *LEFT_OUT.get(count, ()))
-    ratios = ""
-    console = ""
+def measure_resume(bench: Bench, count: int) -> tuple[list[str], list[list[str]]]:
+    """Returns this size's cells for `SUMMARY_COLUMNS`, and the costs of each step in production."""
+    clock = ServerClock(bench.server)
     with stage_incident(bench, count, "production") as incident:
         # unstuck goes first. It lists the newest charges before each batch, and the mock has stopped selling.
+        before = clock.seconds()
         approved = incident.resume("production")
-        script = incident.script() if "script" not in skipped else None
-        rows, sold = incident.rows, incident.shop.stripe.sales.count
-    if script:
-        with stage_incident(bench, count, "staging") as incident:
-            alone = incident.resume("staging")
-        ratios = (
-            f"\n\nPlan, request, approval and run together take {approved:.1f} s, which is {approved / script:.2f} "
-            f"of the script's time. Without an approver, plan and run take {alone:.1f} s, or {alone / script:.2f}."
-        )
-    if "check" not in skipped:
-        with stage_incident(bench, count, "production") as incident:
-            incident.check("the first `check`")
-            incident.check("a repeated `check`")
-            incident.triage()
-            incident.statements()
-            before = len(incident.rows)
-            incident.resume("production")
-            del incident.rows[before:]  # The resume is listed above. Here it only ends the incident for the report.
-            incident.report()
-            rows += incident.rows
-    if "console" not in skipped:
-        with stage_incident(bench, count, "production") as incident:
-            incident.resume_at_console()
-            # An open console also polls and compares, so its round trips and requests are not those of one job.
-            console = "\n\n" + table(["in the console", "time"], [row[:2] for row in incident.rows])
-    setting = f"Of {sold:,} payments in two hours, {count:,} are stuck within half an hour."
-    return f"{setting}\n\n{table(['work', *COST_COLUMNS], rows)}{ratios}{console}"
+        database_ms = (clock.seconds() - before) * 1000 / count
+        incident.require_all_finished()
+        script = incident.script()
+        rows = incident.rows
+    with stage_incident(bench, count, "staging") as incident:
+        alone = incident.resume("staging")
+        incident.require_all_finished()
+    times = [f"{seconds:.1f} s ({seconds / script:.2f})" for seconds in (approved, alone)]
+    return [f"{count:,}", str(SALES_PER_SECOND[count]), f"{script:.1f} s", *times, f"{database_ms:.0f} ms"], rows
 
 
-def measure_sizes(bench: Bench, counts: Sequence[int], skipped: Sequence[str] = ()) -> str:
-    distance = f"The database is {ROUND_TRIP_MS} ms away, and a mock of Stripe responds after {RESPONSE_SECONDS * 1000:.0f} ms."
-    return "\n\n".join([distance, *(measure_size(bench, count, skipped) for count in counts)])
+def measure_other_commands(bench: Bench, count: int) -> list[list[str]]:
+    with stage_incident(bench, count, "production") as incident:
+        incident.check("the first `check`")
+        incident.check("a repeated `check`")
+        incident.triage()
+        incident.statements()
+        before = len(incident.rows)
+        incident.resume("production")
+        del incident.rows[before:]  # The resume is listed apart. Here it only ends the incident for the report.
+        incident.report()
+        return incident.rows
+
+
+def measure_console(bench: Bench, count: int) -> str:
+    with stage_incident(bench, count, "production") as incident:
+        incident.resume_at_console()
+        # An open console also polls and compares, so its round trips and requests are not those of one job.
+        return table(["in the console", "time"], [row[:2] for row in incident.rows])
+
+
+def measure_sizes(bench: Bench, details: Mapping[int, Sequence[str]]) -> str:
+    """Measures a resume at each size, and the further parts that are named for it."""
+    summary, tables = [], []
+    for count, parts in details.items():
+        cells, rows = measure_resume(bench, count)
+        summary.append(cells)
+        if "check" in parts:
+            rows += measure_other_commands(bench, count)
+        if parts:
+            tables.append(table([f"with {count:,} stuck payments", *COST_COLUMNS], rows))
+        if "console" in parts:
+            tables.append(measure_console(bench, count))
+    setting = (
+        f"The database is {ROUND_TRIP_MS} ms away, and a mock of Stripe responds after {RESPONSE_SECONDS * 1000:.0f} ms. "
+        "The shop has sold for two hours, and the payments got stuck within half an hour. "
+        "Each time covers all steps from the plan to the run, and is followed by its ratio to the script's."
+    )
+    return "\n\n".join([setting, table(SUMMARY_COLUMNS, summary), *tables])
 
 
 def measure(bench: Bench) -> Figures:
-    return {"distant": measure_sizes(bench, [20] if bench.small else [400, 900, 4_000])}
+    if bench.small:
+        return {"distant": measure_sizes(bench, {20: ("check", "console")})}
+    return {"distant": measure_sizes(bench, {count: DETAILS.get(count, ()) for count in SALES_PER_SECOND})}
 
 
 def main() -> None:
@@ -214,13 +240,11 @@ def main() -> None:
     parser.add_argument(
         "--stuck", nargs="+", type=int, choices=SALES_PER_SECOND, default=[400], help="measure only these sizes"
     )
-    parser.add_argument(
-        "--skip", nargs="+", choices=["script", "check", "console"], default=[], help="leave these parts out"
-    )
+    parser.add_argument("--also", nargs="+", choices=["check", "console"], default=[], help="measure these parts too")
     arguments = parser.parse_args()
     with temporary_server() as server:
         bench = Bench(str(arguments.binary.resolve()), server, small=False)
-        print(measure_sizes(bench, arguments.stuck, arguments.skip))
+        print(measure_sizes(bench, dict.fromkeys(arguments.stuck, arguments.also)))
 
 
 if __name__ == "__main__":

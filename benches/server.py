@@ -6,9 +6,12 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+
+from service import psql
 
 
 def find_programs() -> Path:
@@ -49,3 +52,29 @@ def temporary_server() -> Iterator[str]:
             yield f"postgres://postgres@127.0.0.1:{port}/postgres"
         finally:
             run("pg_ctl", "--mode=immediate", "stop")
+
+
+class ServerClock:
+    """The CPU time of a server's ended sessions, which the kernel adds to the account of their parent process."""
+
+    def __init__(self, address: str) -> None:
+        folder = psql(address, "SHOW data_directory")
+        self.pid = Path(folder, "postmaster.pid").read_text().split()[0]
+
+    def has_sessions(self) -> bool:
+        for child in Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split():
+            try:
+                title = Path(f"/proc/{child}/cmdline").read_bytes()
+            except OSError:
+                return True
+            # A process that has ended has no title until its parent has collected it.
+            if not title or b"127.0.0.1" in title:
+                return True
+        return False
+
+    def seconds(self) -> float:
+        while self.has_sessions():
+            time.sleep(0.01)
+        fields = Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()
+        user, system = int(fields[13]), int(fields[14])
+        return (user + system) / os.sysconf("SC_CLK_TCK")
