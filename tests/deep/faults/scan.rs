@@ -243,11 +243,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "inside `cancel`, which is one step",
     ),
     (
-        "crates/store/src/operations/search.rs",
-        "fetch_application_time_zone",
-        "a read for a ticket, which is no action",
-    ),
-    (
         "crates/engine/src/lookup/ask_provider/batch.rs",
         "ensure_state_loaded",
         "reads the saved evidence, whose requests are steps",
