@@ -34,7 +34,7 @@ SUMMARY_COLUMNS = [
     "sales a second",
     "the script",
     "with an approver",
-    "without",
+    "without an approver",
     "database CPU time for each payment",
 ]
 MOST_STATEMENTS = 500
@@ -223,7 +223,8 @@ def measure_sizes(bench: Bench, details: Mapping[int, Sequence[str]]) -> str:
     setting = (
         f"The database is {ROUND_TRIP_MS} ms away, and a mock of Stripe responds after {RESPONSE_SECONDS * 1000:.0f} ms. "
         "The shop has sold for two hours, and the payments got stuck within half an hour. "
-        "Each time covers all steps from the plan to the run, and is followed by its ratio to the script's."
+        "The times of `unstuck` cover all steps from the plan to the run. "
+        "Their ratio to the script's time is in brackets."
     )
     return "\n\n".join([setting, table(SUMMARY_COLUMNS, summary), *tables])
 
