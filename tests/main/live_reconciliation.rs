@@ -9,6 +9,7 @@ mod connected;
 mod counting;
 mod databases;
 mod failed_calls;
+mod failing_requests;
 mod findings;
 mod gateways;
 mod one_screen;

@@ -17,9 +17,7 @@ use crate::http::HttpProvider;
 use crate::json::{Json, JsonPointer};
 use crate::response::answer::classify_response;
 use crate::transport::breaker::Unanswered;
-use crate::transport::get_only::{
-    LookupRequestKind, OnRateLimit, PacedRequest, ProviderHttpResponse,
-};
+use crate::transport::get_only::{LookupRequestKind, PacedRequest, ProviderHttpResponse, WhenBusy};
 
 pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
 pub use search::{EventQuery, EventsWanted};
@@ -94,7 +92,7 @@ impl HttpProvider {
             account: header.zip(account.map(ProviderAccount::as_str)),
             headers: None,
             consistency: None,
-            on_rate_limit: OnRateLimit::Retry,
+            when_busy: WhenBusy::Retry,
         };
         self.client.send(request).await
     }

@@ -76,7 +76,7 @@ fn count_left_to_run(plan: &Value) -> usize {
 
 impl Shop {
     /// Adds a payment with the number of its order, and a charge that names both.
-    async fn charge_row(&mut self, order: u32, stored: &str, state: &str, ago: i64) {
+    pub(super) async fn charge_row(&mut self, order: u32, stored: &str, state: &str, ago: i64) {
         self.row(order, stored, state, ago).await;
         self.set(order, &format!("id = {order} + 1000")).await;
         let name = order.to_string();
@@ -86,7 +86,7 @@ impl Shop {
         self.stripe.change_both(&name, &json!({"metadata": ids}));
     }
 
-    async fn open_orders(&mut self) -> String {
+    pub(super) async fn open_orders(&mut self) -> String {
         let open = "SELECT coalesce(string_agg(cart, ' ' ORDER BY cart), '') FROM pays WHERE state = 'open'";
         self.ground.text(open).await
     }

@@ -101,7 +101,10 @@ impl BatchLookup<'_> {
         readings: &ReadingsById,
     ) -> OrderCharges<'q> {
         let coverage = self.coverage(&found);
-        if let Some(why) = self.missing_required_list(&found) {
+        // A ticket still shows what was found. A change has to wait.
+        if self.mode.is_fresh()
+            && let Some(why) = self.why_list_is_missing(&found)
+        {
             found.evidence.mark_incomplete(&why);
         }
         found.confirm_charges(readings);

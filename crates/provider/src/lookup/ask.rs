@@ -42,7 +42,7 @@ use crate::json::Json;
 use crate::response::checkout;
 use crate::response::read::ParsedCharge;
 use crate::transport::get_only::{
-    LookupRequestKind, OnRateLimit, ProviderRequestLimits, ReadOnlyHttpClient,
+    LookupRequestKind, ProviderRequestLimits, ReadOnlyHttpClient, WhenBusy,
 };
 use account_list::AccountListCache;
 use request::RequestOptions;
@@ -61,7 +61,7 @@ pub struct LookupRunner<'a> {
     queries: &'a [ProviderLookUpQuery],
     adapter: &'a Adapter,
     client: &'a ReadOnlyHttpClient,
-    on_rate_limit: OnRateLimit,
+    when_busy: WhenBusy,
     limits: ProviderRequestLimits,
     periods: Arc<MergedListPeriods>,
     pub attempt_period: AttemptPeriodListing,
@@ -121,7 +121,7 @@ impl<'a> LookupRunner<'a> {
             client,
             limits,
             queries,
-            on_rate_limit: OnRateLimit::Report,
+            when_busy: WhenBusy::Report,
             periods: Arc::new(MergedListPeriods::for_queries(
                 queries,
                 adapter.terms.settle,

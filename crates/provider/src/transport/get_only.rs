@@ -22,7 +22,7 @@ use crate::adapter::address;
 use crate::adapter::auth::{ProviderAuthScheme, SignedStatusQuery};
 use crate::clock;
 use failpoint::step;
-pub use paced::{OnRateLimit, PacedRequest};
+pub use paced::{PacedRequest, WhenBusy};
 use payments::time::{Instant, Seconds};
 
 /// Limits on the time, size and rate of requests to a provider.

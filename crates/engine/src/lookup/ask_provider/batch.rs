@@ -35,6 +35,8 @@ pub(super) struct BatchLookup<'a> {
     pub learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
     pub list_failure: Option<ReconciliationFailure>,
+    /// Whether the shop sells too much to list the hour by which a search may lag.
+    pub is_too_busy_for_backlog: bool,
 }
 
 /// Does what every lookup begins with. The account keeps the results, so a caller may do this ahead.
@@ -69,6 +71,7 @@ impl<'a> BatchLookup<'a> {
             state,
             learned: ProviderChargeCache::default(),
             list_failure: None,
+            is_too_busy_for_backlog: false,
         }
     }
 

@@ -148,9 +148,11 @@ impl BatchLookup<'_> {
             Err(_) if candidate.claim == CandidateMatchStrength::SamePayerOnly => return Ok(()),
             Err(why) => {
                 let id = &candidate.charge.provider_ref;
-                return Err(format!(
-                    "{id} may be this order's charge, and could not be read: {why}"
-                ));
+                let why = format!("{id} may be this order's charge, and could not be read: {why}");
+                if candidate.claim >= CandidateMatchStrength::OfOrder {
+                    found.evidence.mark_incomplete(&why);
+                }
+                return Err(why);
             }
         };
         let mut own = found.evidence.charges().iter();

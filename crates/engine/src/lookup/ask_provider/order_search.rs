@@ -11,7 +11,7 @@ use payments::time::{Instant, Seconds, format_timestamp};
 use provider::AttemptPeriodListing;
 use reconcile::{
     AbsenceProofRequest, AbsenceUnprovenReason, ChargeListingOrigin, ChargeQueryMethod,
-    ListFailureKind, OrderSearchResult, ReconciliationFailure,
+    ListFailureKind, OrderSearchResult, ReconciliationFailure, merge_touching_windows,
 };
 
 use super::own_charges::NewestCharges;
@@ -22,11 +22,8 @@ use crate::lookup::mode::LookupPurpose;
 /// tries the provider's list without reading weeks of it.
 const REHEARSED_PERIOD: Seconds = Seconds(6 * 3_600);
 
-/// The number of sales that are listed for the hour in which a search is not trusted. This is a few pages.
-const MAX_SALES_BEHIND_SEARCH: u64 = 500;
-
-/// A busy shop lists as many parts of that hour as have no more sales.
-const BACKLOG_PARTS: i32 = 12;
+/// The most sales that are listed for the hour by which a search may lag. This is fifty pages.
+const MAX_SALES_BEHIND_SEARCH: u64 = 5_000;
 
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
 const CALIBRATION_SAMPLE_COUNT: usize = 2;
@@ -65,9 +62,11 @@ impl BatchLookup<'_> {
         self.proof_request(&found.subject, found.search, accepts)
     }
 
+    /// After a failed calibration, an empty list proves nothing. But a list can still show the second charge of a payment
+    /// that is about to be marked as paid.
     pub(super) fn searches_order_of(&self, found: &OwnCharges<'_>) -> bool {
-        found.provider_responded()
-            && !matches!(self.calibration, LookUpCalibrationResult::Failed { .. })
+        let is_trusted = !matches!(self.calibration, LookUpCalibrationResult::Failed { .. });
+        found.provider_responded() && (is_trusted || (self.mode.is_fresh() && found.is_paid()))
     }
 
     /// Lists and calibrates what [`Self::coverage`] still needs for these payments.
@@ -82,27 +81,16 @@ impl BatchLookup<'_> {
         > = BTreeMap::new();
         let beginnings = answered.iter().map(|found| found.subject.life.began_at);
         let newest = beginnings.max();
-        let mut backlog_start = None;
-        for found in &answered {
-            let is_left_to_run = found.newest_charges == NewestCharges::LeftToRun;
-            if is_left_to_run || self.is_settled_history(found, newest) {
-                continue;
-            }
+        let mut listed = answered.clone();
+        listed.retain(|found| {
+            found.newest_charges == NewestCharges::Wanted && !self.is_settled_history(found, newest)
+        });
+        self.is_too_busy_for_backlog = self.has_too_long_backlog(&listed).await;
+        for found in listed {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
-            let request = self.proof_request_after_lookup(found);
-            periods.extend(self.known.periods_to_list(&request));
-            if let Some(backlog) = request.period_of_search_backlog() {
-                for gap in self.known.periods_still_to_list(backlog, &request) {
-                    let start = match backlog_start {
-                        Some(start) => start,
-                        None => *backlog_start.insert(self.start_of_few_sales(backlog).await),
-                    };
-                    let from = gap.from.max(start);
-                    periods.extend((from < gap.to).then_some(TimeWindow { from, ..gap }));
-                }
-            }
+            periods.extend(self.unlisted_periods(found));
             charges.extend(found.named_charges());
         }
         for (account, (periods, charges)) in missing {
@@ -130,61 +118,54 @@ impl BatchLookup<'_> {
             Ok(proof) => proof,
             Err(missing) => return Some(self.coverage_of_incomplete_order_search(&missing)),
         };
-        // A search alone rules out no new charge.
-        if found.newest_charges == NewestCharges::Wanted
-            && self.list_failure.is_some()
-            && !self.is_list_rejected()
-            && let Some(why) = self.why_newest_are_unlisted(found)
-        {
-            return Some(OrderChargeSearchCoverage::Incomplete { why });
-        }
-        Some(OrderChargeSearchCoverage::Complete(proof))
-    }
-
-    /// Says why a change has to wait, if it may be made only once the newest charges have been listed.
-    pub(super) fn missing_required_list(&self, found: &OwnCharges<'_>) -> Option<String> {
-        match found.newest_charges {
-            NewestCharges::Required => self.why_newest_are_unlisted(found),
-            NewestCharges::Wanted | NewestCharges::LeftToRun => None,
-        }
-    }
-
-    fn why_newest_are_unlisted(&self, found: &OwnCharges<'_>) -> Option<String> {
-        let request = self.proof_request_after_lookup(found);
-        if self.known.periods_to_list(&request).is_empty() {
-            return None;
-        }
-        Some(match &self.list_failure {
-            Some(why) => format!("the newest charges could not be listed: {why}"),
-            None => "there was no time to list the newest charges".to_owned(),
+        Some(match self.why_list_is_missing(found) {
+            Some(why) => OrderChargeSearchCoverage::Incomplete { why },
+            None => OrderChargeSearchCoverage::Complete(proof),
         })
     }
 
-    /// Returns the start of the newest part of `period` that a few requests can list.
-    async fn start_of_few_sales(&self, period: TimeWindow) -> Instant {
-        let length = (period.to - period.from) / BACKLOG_PARTS;
-        let part = |nth| TimeWindow {
-            from: period.from + length * nth,
-            to: period.from + length * (nth + 1),
-        };
-        let parts: Vec<TimeWindow> = (0..BACKLOG_PARTS).map(part).collect();
-        // In a shop that is known to be busy, the newest part usually decides, and the others need no counting.
-        if !self.account.searched_periods().is_empty() {
-            let newest = part(BACKLOG_PARTS - 1);
-            let count = self.store.count_paid_payments(&[newest]).await;
-            if count.unwrap_or_default().iter().sum::<u64>() > MAX_SALES_BEHIND_SEARCH {
-                return newest.to;
-            }
+    /// Says why a period that may hold a further charge of the order is still not listed.
+    pub(super) fn why_list_is_missing(&self, found: &OwnCharges<'_>) -> Option<String> {
+        if found.newest_charges == NewestCharges::LeftToRun
+            || !self.searches_order_of(found)
+            || self.unlisted_periods(found).is_empty()
+        {
+            return None;
         }
-        let counts = self.store.count_paid_payments(&parts).await;
-        let mut sales = 0;
-        for (part, count) in parts.iter().zip(counts.unwrap_or_default()).rev() {
-            sales += count;
-            if sales > MAX_SALES_BEHIND_SEARCH {
-                return part.to;
-            }
+        match &self.list_failure {
+            Some(_) if self.is_list_rejected() && found.search.is_none() => None,
+            Some(why) => Some(format!("the charges could not be listed: {why}")),
+            None if self.mode.purpose == LookupPurpose::Rehearsal => None,
+            None => Some("there was no time to list the charges".to_owned()),
         }
-        Instant::MIN_UTC
+    }
+
+    fn unlisted_periods(&self, found: &OwnCharges<'_>) -> Vec<TimeWindow> {
+        let mut periods = self
+            .known
+            .periods_to_list(&self.proof_request_after_lookup(found));
+        if !self.is_too_busy_for_backlog {
+            periods.extend(self.unlisted_backlog(found));
+        }
+        periods
+    }
+
+    /// Returns what has not been listed of the hour by which a search may lag.
+    fn unlisted_backlog(&self, found: &OwnCharges<'_>) -> Vec<TimeWindow> {
+        let request = self.proof_request_after_lookup(found);
+        let backlog = request.period_of_search_backlog();
+        backlog.map_or_default(|backlog| self.known.periods_still_to_list(backlog, &request))
+    }
+
+    async fn has_too_long_backlog(&self, all: &[&OwnCharges<'_>]) -> bool {
+        let gaps = all.iter().flat_map(|found| self.unlisted_backlog(found));
+        let mut gaps = merge_touching_windows(gaps);
+        if gaps.is_empty() {
+            return false;
+        }
+        gaps.reverse();
+        let sales = self.store.count_paid_payments(&gaps).await;
+        sales.unwrap_or_default().iter().sum::<u64>() > MAX_SALES_BEHIND_SEARCH
     }
 
     /// Whether the provider has turned out to have no list by time.

@@ -37,13 +37,10 @@ pub(super) struct OwnCharges<'q> {
     pub left_out: Option<String>,
 }
 
-/// How much a lookup depends on the list of the charges that are too new for the search index.
+/// Who lists the charges that are too new for the search index.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum NewestCharges {
-    /// Without the list, another charge is not ruled out.
     Wanted,
-    /// Without the list, no change may be made. The plan has promised that its run rules out a second charge.
-    Required,
     LeftToRun,
 }
 

@@ -105,7 +105,7 @@ impl LookupRunner<'_> {
             account,
             headers: options.headers,
             consistency: options.consistency,
-            on_rate_limit: self.on_rate_limit,
+            when_busy: self.when_busy,
         });
         let reply = timeout_at(self.deadline, sent)
             .await

@@ -14,7 +14,7 @@ use crate::adapter::limits::MultiIdSearchSyntax;
 use crate::adapter::template::{self, LookupIdKind};
 use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
 use crate::lookup::reply::{AttemptPeriodListing, ids_on_all_charges};
-use crate::transport::get_only::OnRateLimit;
+use crate::transport::get_only::WhenBusy;
 
 /// The number of lookups or searches that run at the same time.
 pub const MAX_CONCURRENT_LOOKUPS: usize = 12;
@@ -50,7 +50,7 @@ impl<'a> LookupRunner<'a> {
             queries: self.queries,
             adapter: self.adapter,
             client: self.client,
-            on_rate_limit: OnRateLimit::Retry,
+            when_busy: WhenBusy::Retry,
             limits: self.limits,
             periods: Arc::clone(&self.periods),
             attempt_period: self.attempt_period,
@@ -72,7 +72,7 @@ impl<'a> LookupRunner<'a> {
 
     /// Fetches in advance the lists of charges that several payments of the batch need.
     pub async fn prefetch_shared_lists(&mut self) {
-        self.on_rate_limit = OnRateLimit::Retry;
+        self.when_busy = WhenBusy::Retry;
         let queries = self.queries;
         let adapter = self.adapter;
         for query in queries {

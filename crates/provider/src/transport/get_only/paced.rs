@@ -1,4 +1,5 @@
-//! The one way to send a request: it passes the circuit breaker and the rate limiters, and is repeated after a 429.
+//! The one way to send a request: it passes the circuit breaker and the rate limiters, and is repeated after a 429
+//! or a server error.
 
 use std::time::Duration;
 
@@ -11,21 +12,19 @@ use crate::transport::breaker::{CircuitBreaker, Outage, Unanswered};
 use crate::transport::reply::outage_meaning;
 use failpoint::step;
 
-/// The number of times that a request is repeated after a 429.
-const MAX_RATE_LIMIT_RETRIES: usize = 3;
+const MAX_RETRIES: usize = 3;
 
-/// The longest `Retry-After` delay, in seconds, that is waited for. An HTTP 429 response that asks for a longer pause
+/// The longest `Retry-After` delay, in seconds, that is waited for. A response that asks for a longer pause
 /// is reported instead of retried.
 const MAX_RETRY_AFTER_SECONDS: u64 = 5;
 
-/// Selects what happens when the provider responds with HTTP 429. The request rate is halved in either case.
+/// Selects what happens after a 429 or a server error. A 429 halves the request rate in either case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OnRateLimit {
-    /// A request that gets HTTP 429 fails without a retry, so that an operator who is waiting for one payment sees the
-    /// error at once.
+pub enum WhenBusy {
+    /// The request fails, so that an operator who is waiting for one payment sees the error at once.
     Report,
-    /// The rate-limited request is repeated after a short pause, so that one 429 does not waste the pages of a long
-    /// list that were already read.
+    /// The request is repeated after a short pause, so that the pages of a long list that were already read are not
+    /// wasted.
     Retry,
 }
 
@@ -38,7 +37,7 @@ pub struct PacedRequest<'a> {
     pub account: Option<(&'a HeaderName, &'a str)>,
     pub headers: Option<&'a HeaderMap>,
     pub consistency: Option<LookupConsistency>,
-    pub on_rate_limit: OnRateLimit,
+    pub when_busy: WhenBusy,
 }
 
 impl ReadOnlyHttpClient {
@@ -96,12 +95,12 @@ impl ReadOnlyHttpClient {
                 }
             }
             let pause = reply.retry_after_s.unwrap_or(1);
-            let is_repeated = reply.status == 429
-                && request.on_rate_limit == OnRateLimit::Retry
-                && retries < MAX_RATE_LIMIT_RETRIES
+            let is_repeated = matches!(reply.status, 429 | 500 | 502..=599)
+                && request.when_busy == WhenBusy::Retry
+                && retries < MAX_RETRIES
                 && pause <= MAX_RETRY_AFTER_SECONDS
                 && trial.is_none();
-            // One busy second rejects a whole burst, so a 429 is a failure only if waiting has not helped.
+            // One busy second rejects a whole burst, so it is a failure only if waiting has not helped.
             if !is_repeated || retries > 0 {
                 note_response(breaker, request, &reply);
             }

@@ -199,9 +199,7 @@ impl BatchLookup<'_> {
             (found.unconfirmed).extend(changed.map(|charge| charge.provider_ref.clone()));
         }
         let settle = |(subject, early): (&Subject<'q>, Option<OwnCharges<'q>>)| {
-            let mut found = early.or_else(|| take_search(&mut searches, subject))?;
-            found.newest_charges = NewestCharges::Required;
-            Some(found)
+            early.or_else(|| take_search(&mut searches, subject))
         };
         subjects.iter().zip(early).map(settle).collect()
     }
