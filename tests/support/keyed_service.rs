@@ -224,6 +224,15 @@ impl KeyedService {
         self.backend.sql(script).await;
     }
 
+    /// Installs the mapping after a test has changed it.
+    pub fn install_again(&self) {
+        let owner = self.database.admin_options().to_url_lossy();
+        let installer = self.place.copy();
+        let installer = installer.with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str());
+        let installed = installer.run(&["install", "--apply"]);
+        assert_eq!(installed.code, 0, "{installed:?}");
+    }
+
     pub fn approver(&self) -> Place {
         let machine = self.place.copy();
         machine

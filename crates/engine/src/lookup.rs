@@ -10,6 +10,7 @@ pub mod calibration;
 pub(crate) mod connected;
 pub(crate) mod missed_event;
 pub mod mode;
+pub(crate) mod other_providers;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
 mod repeats;
@@ -26,6 +27,7 @@ use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::ask_provider_about_payments;
 use crate::lookup::missed_event::{FinishedLookup, add_events};
 use crate::lookup::mode::{LookupMode, LookupPurpose};
+use crate::lookup::other_providers::ask_other_providers;
 use crate::lookup::paid_siblings::add_charges_of_paid_siblings;
 use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
@@ -141,7 +143,8 @@ pub async fn look_up_payments(
             })
             .unzip();
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> = Box::pin(look_up_at_provider(store, provider, own, mode));
+        let asking: BoxFuture<'_, _> =
+            Box::pin(look_up_at_provider(store, provider, providers, own, mode));
         let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
@@ -211,6 +214,7 @@ type LookupInProgress<'a> = (&'a mut RecordWithHistory, &'a mut Evidence);
 async fn look_up_at_provider(
     store: &ServiceStore,
     account: &ProviderAccountContext,
+    providers: &[Arc<ProviderAccountContext>],
     mut requests: Vec<LookupRequest<'_>>,
     mode: LookupMode<'_>,
 ) -> Vec<Evidence> {
@@ -236,6 +240,15 @@ async fn look_up_at_provider(
             .await;
         }
     }
+    // The first lookup may have revealed an id, such as the order's.
+    let queries: Vec<ProviderLookUpQuery> = (requests.iter())
+        .map(|LookupRequest { query, record, .. }| match record {
+            Some(record) => provider_query_for_record(store, record, &query.operator),
+            None => query.clone(),
+        })
+        .collect();
+    let both = queries.iter().zip(&mut results).collect();
+    Box::pin(ask_other_providers(store, providers, both, mode)).await;
     let mut lookups = Vec::new();
     for (record, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&record.detail);

@@ -18,6 +18,7 @@ mod calibration;
 mod details;
 mod events;
 mod limits;
+mod other_provider;
 mod proof;
 pub mod reported;
 mod serial_ids;
@@ -280,6 +281,11 @@ impl Evidence {
                 LookupSubject::SettlementReport(_) | LookupSubject::VerifiedEvent(_)
             )
         })
+    }
+
+    pub fn provider_of<'e>(&'e self, charge: &'e ObservedCharge) -> &'e ProviderName {
+        let other = charge.details.other_provider.as_ref();
+        other.unwrap_or(&self.provider)
     }
 
     pub fn charges(&self) -> &[ObservedCharge] {

@@ -66,7 +66,7 @@ impl PoolCharge {
             .iter()
             .filter(|charge| !charge.details.is_foreign);
         own.map(|charge| Self {
-            provider: lookup.provider.clone(),
+            provider: lookup.provider_of(charge).clone(),
             payment: charge.reference.clone(),
             order: charge.order.clone(),
             charge: charge.clone(),

@@ -67,6 +67,14 @@ impl HttpProvider {
             && lists(DISPUTE_OBJECT_NAME)
     }
 
+    /// Whether the provider can show the charges of a purchase that none of our rows leads to.
+    pub fn can_search_or_list(&self) -> bool {
+        let is_search = |lookup: &LookupDefinition| {
+            lookup.is_by_our_id() && lookup.shape != LookupResponseShape::One
+        };
+        self.can_list_charges_by_time() || self.declared.look_ups.iter().any(is_search)
+    }
+
     /// Whether a charge can be read by the provider's own id.
     pub fn can_fetch_charge_by_id(&self) -> bool {
         self.declared.has_lookup_by_id()

@@ -95,8 +95,10 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High
         && triage.verdict != DoubleChargeVerdict::ChargedTwice;
-    let is_limited = |step: &RecommendedRecoveryStep| {
-        step.order_search == Some(OrderChargeSearchCoverage::KnownAttempts)
+    let is_limited = |step: &RecommendedRecoveryStep| match &step.order_search {
+        Some(OrderChargeSearchCoverage::KnownAttempts) => true,
+        Some(OrderChargeSearchCoverage::Complete(proof)) => proof.holds_until().is_some(),
+        Some(OrderChargeSearchCoverage::Incomplete { .. }) | None => false,
     };
     let is_one_charge = triage.charges.len() == 1
         && triage.note != Some(ChargedOnceNote::Refunded)

@@ -8,8 +8,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::pool::{LookedUp, PoolReading};
 use super::session::OperatorSession;
 use crate::clock;
-use crate::lookup::LookupError;
 use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::mode::LookupMode;
+use crate::lookup::other_providers::ask_other_providers;
+use crate::lookup::{LookupError, has_adapter, provider_query_for_record};
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::{
@@ -67,6 +69,7 @@ impl OperatorSession {
         if lookups.is_empty() {
             return;
         }
+        Box::pin(self.ask_others_without_adapter(&mut lookups)).await;
         if let Err(error) = Box::pin(self.check_statements(&mut lookups)).await {
             for lookup in &mut lookups {
                 lookup.checked.failure.get_or_insert(error.to_string());
@@ -75,6 +78,24 @@ impl OperatorSession {
         for lookup in lookups {
             lookup.evidence.add_statement(lookup.checked);
         }
+    }
+
+    /// A payment whose own provider has no adapter has not been looked up anywhere yet.
+    async fn ask_others_without_adapter(&self, lookups: &mut [StatedLookup<'_>]) {
+        let (mut queries, mut unasked) = (Vec::new(), Vec::new());
+        for lookup in lookups {
+            if !has_adapter(&self.providers, Some(&lookup.evidence.provider)) {
+                let operator = &self.context.operator;
+                queries.push(provider_query_for_record(
+                    &self.store,
+                    lookup.record,
+                    operator,
+                ));
+                unasked.push(&mut *lookup.evidence);
+            }
+        }
+        let both = queries.iter().zip(unasked).collect();
+        ask_other_providers(&self.store, &self.providers, both, LookupMode::FRESH).await;
     }
 
     fn with_statement<'a>(

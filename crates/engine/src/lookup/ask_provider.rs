@@ -21,7 +21,7 @@ use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderChargeSea
 use payments::query::ProviderLookUpQuery;
 
 use super::account::ProviderAccountContext;
-use super::mode::LookupMode;
+use super::mode::{LookupMode, LookupPurpose};
 use crate::service_store::ServiceStore;
 use batch::BatchLookup;
 use open_charges::{OpenCharges, ReadingsById};
@@ -123,7 +123,9 @@ impl BatchLookup<'_> {
     /// Records in the evidence how far it can be trusted.
     fn conclude(&self, order: OrderCharges<'_>) -> Evidence {
         let (subject, mut evidence) = (order.subject, order.evidence);
-        (self.store).remember_account(&subject.own.id, subject.sent.account.as_ref());
+        if self.mode.purpose != LookupPurpose::OtherProvider {
+            (self.store).remember_account(&subject.own.id, subject.sent.account.as_ref());
+        }
         // A search shows the order's money, but not every attempt. So no change may take a sibling's charge for a proof
         // that this payment was never sent.
         let needs_own_proof = self.mode.is_fresh() && subject.is_paid_only_by_sibling(&evidence);

@@ -25,6 +25,8 @@ pub enum LookupPurpose {
     /// Payments that the service finished, perhaps weeks ago. Once a paid charge is found, the weeks since are not
     /// listed, which a resume at the time would not have had to do either.
     Rehearsal,
+    /// The payments' rows name another provider, and so does any account that they store.
+    OtherProvider,
 }
 
 #[derive(Debug, Clone, Copy)]

@@ -63,6 +63,7 @@ pub(crate) async fn add_charges_of_paid_siblings(
         }
         charge.order.clone_from(&detail.record.order);
         charge.reference = Some(sibling.payment.clone());
+        charge.details.other_provider = other.cloned();
         evidence.add_charge(charge);
     }
 }

@@ -49,7 +49,6 @@ impl Evidence {
         {
             return;
         }
-        self.steps.retain(|step| step.order_search.is_none());
         let why = "nothing links this record to its payment. Search by the order, or map `record` on the payments";
         self.record_order_search(OrderChargeSearchCoverage::Incomplete {
             why: why.to_owned(),

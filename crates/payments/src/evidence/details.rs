@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ObservedCharge;
 use crate::evidence::ChargeEvents;
-use crate::ids::{OrderId, PaymentId, ProviderRef};
+use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use crate::links::{ChargeMetadataFields, FurtherIds};
 use crate::time::Instant;
 
@@ -17,6 +17,9 @@ use crate::time::Instant;
     reason = "independent facts in a stored format"
 )]
 pub struct ChargeDetails {
+    /// The provider of a charge that was not made at the provider of its lookup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_provider: Option<ProviderName>,
     /// The provider's id for the customer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub customer: Option<String>,

@@ -65,11 +65,11 @@ impl AbsenceProof {
 
     /// Returns the time up to which the proof holds, unless that is the time of the lookup.
     pub fn holds_until(&self) -> Option<Instant> {
-        self.unlisted_after
-            .or(self.covered_until_if_provider_lags())
+        self.unlisted_after.or(self.listed_until())
     }
 
-    fn covered_until_if_provider_lags(&self) -> Option<Instant> {
+    /// Returns the end of the period, if the provider shows new charges late.
+    pub(super) fn listed_until(&self) -> Option<Instant> {
         (self.lag > Seconds(0)).then_some(self.period.to)
     }
 }
@@ -131,15 +131,16 @@ impl Evidence {
     /// only if that has found a charge with money.
     pub fn rule_out_other_charges(&mut self, proof: &AbsenceProof) {
         if self.has_charge_that_moved_money()
-            && proof.covered_until_if_provider_lags().is_none()
+            && proof.listed_until().is_none()
             && let LookupOutcome::Found { others, .. } = &mut self.outcome
         {
             *others = AbsenceCertainty::Consistent;
         }
     }
 
-    /// After an incomplete search, the lookup can have missed any charge.
+    /// Replaces any earlier result. After an incomplete search, the lookup can have missed any charge.
     pub fn record_order_search(&mut self, search: OrderChargeSearchCoverage) {
+        self.steps.retain(|step| step.order_search.is_none());
         match (&mut self.outcome, &search) {
             (LookupOutcome::Found { others, .. }, OrderChargeSearchCoverage::Incomplete { .. }) => {
                 *others = AbsenceCertainty::MayHaveMissed;

@@ -81,13 +81,6 @@ impl OpenPayment {
 impl Pool {
     pub(super) fn fit(&self, pooled: &PoolCharge, payment: &OpenPayment) -> Fit {
         let (record, charge) = (&payment.record, &pooled.charge);
-        if record
-            .provider
-            .as_ref()
-            .is_some_and(|own| *own != pooled.provider)
-        {
-            return Fit::No(Misfit::Owner);
-        }
         let stored = record.provider_ref.as_ref();
         if stored.is_some_and(|id| charge.is_known_by_id(id))
             || is_same(pooled.payment.as_ref(), record.payment.as_ref()) == Some(true)

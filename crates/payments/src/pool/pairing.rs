@@ -104,6 +104,10 @@ impl<'a> Pairing<'a> {
         pooled: &PoolCharge,
     ) -> Result<Option<StatementDoubt>, Refusal> {
         let name = &pooled.charge.provider_ref;
+        if (payment.record.provider.as_ref()).is_some_and(|own| *own != pooled.provider) {
+            let why = format!("{name} was made at {}.", pooled.provider);
+            return Err(Refusal::new(why, CHECK_LINE));
+        }
         let fit = self.pool.fit(pooled, payment);
         if let Fit::No(misfit) = fit {
             return Err(self.describe_misfit(misfit, pooled, payment));
@@ -147,10 +151,11 @@ impl<'a> Pairing<'a> {
                 if let Some(refusal) = self.recorded_for_another(pooled, payment) {
                     return refusal;
                 }
-                match (&pooled.payment, &pooled.order) {
-                    (Some(other), _) => format!("{name} names payment {other}, and not {own}."),
-                    (None, Some(other)) => format!("{name} names order {other}, and not {own}."),
-                    (None, None) => format!("{name} was made at {}.", pooled.provider),
+                if let Some(other) = &pooled.payment {
+                    format!("{name} names payment {other}, and not {own}.")
+                } else {
+                    let other = pooled.order.as_ref().map_or_default(ToString::to_string);
+                    format!("{name} names order {other}, and not {own}.")
                 }
             }
             Misfit::Amount => {

@@ -18,6 +18,17 @@ impl Facts<'_> {
         if charge.details.has_reused_id {
             return Some(escalate(format!("{name} {REUSED_ID}.")));
         }
+        let may_pay_it = found.is_own() || charge.is_linked_only_by_order_id(self.detail);
+        if may_pay_it && let Some(other) = &charge.details.other_provider {
+            return Some(StepRefusal::new(
+                format!(
+                    "{other} has {name} ({}, {}) for this purchase, but the payment's row names another provider.",
+                    charge.class,
+                    charge.money()
+                ),
+                format!("Have the row name {other}, and plan it again. Or escalate the record."),
+            ));
+        }
         match &found.owner {
             ChargeOwner::ThisPayment => self.wrong_mode(charge),
             ChargeOwner::Contested { ours, theirs } => Some(compare_by_hand(format!(

@@ -30,7 +30,7 @@ impl SupportCase {
         let charges = self.charges.get_or_insert_default();
         for seen in evidence.charges() {
             let mut charge = Charge::looked_up(seen.clone(), evidence.started_at);
-            charge.provider = Some(evidence.provider.clone());
+            charge.provider = Some(evidence.provider_of(seen).clone());
             let is_same = |known: &&mut Charge| {
                 known.id() == charge.id() || became(known, &charge) || became(&charge, known)
             };

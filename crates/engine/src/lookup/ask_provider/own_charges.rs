@@ -12,6 +12,7 @@ use provider::{AttemptPeriodListing, LookUpReply};
 use reconcile::{CandidateMatchStrength, LookedUpPayment, OrderSearchResult};
 
 use super::BatchLookup;
+use crate::lookup::mode::LookupPurpose;
 
 /// A payment that is being looked up.
 #[derive(Clone)]
@@ -97,6 +98,9 @@ impl BatchLookup<'_> {
         };
         let mut subjects = Vec::new();
         for (own, mut sent) in queries.iter().zip(all_sent) {
+            if self.mode.purpose == LookupPurpose::OtherProvider {
+                sent.query.account = None;
+            }
             if let (None, Some(id)) = (&sent.query.account, &own.provider_ref) {
                 sent.query.account = self.account.account_of_charge(id);
             }

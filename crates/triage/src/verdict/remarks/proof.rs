@@ -172,7 +172,7 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             "The provider shows new charges late, so an attempt after {} that our database does \
              not know would not be seen yet.",
             format_timestamp(since)
-        )));
+        )).unsure());
     }
     all
 }

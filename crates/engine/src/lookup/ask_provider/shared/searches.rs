@@ -92,7 +92,10 @@ impl BatchLookup<'_> {
             LookupPurpose::Report => (self.search_for_report(subjects, &periods).await, 1),
             LookupPurpose::BeforeRun => (self.search_for_plan(subjects, &periods).await, 1),
             // A small plan keeps the whole proof, which costs little for so few payments.
-            LookupPurpose::LargePlan | LookupPurpose::Ordinary | LookupPurpose::Rehearsal => (
+            LookupPurpose::LargePlan
+            | LookupPurpose::Ordinary
+            | LookupPurpose::Rehearsal
+            | LookupPurpose::OtherProvider => (
                 self.search_for_plan(subjects, &periods).await,
                 MIN_PAYMENTS_TO_SHARE,
             ),
