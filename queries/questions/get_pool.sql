@@ -1,6 +1,6 @@
 -- The charges that no row records, as far as the database knows them, with the requests that state them.
 -- $1 timestamptz: the beginning of the oldest payment that they are compared with; $2 bigint: the most charges to return.
--- `recorded` has the charges with which a resume has paid a payment, and `reports` the periods of the loaded reports.
+-- `recorded` has the charges with which a resume has paid a payment.
 WITH requested AS MATERIALIZED (
   SELECT r.plan -> 'expect' ->> 'provider_ref' AS ref, jsonb_agg(jsonb_build_object('scope', r.scope, 'key', r.key)) AS payments
   FROM unstuck.approval_request r
@@ -19,9 +19,5 @@ SELECT jsonb_build_object(
     LEFT JOIN requested q ON q.ref = p.ref),
   'recorded', (
     SELECT coalesce(jsonb_object_agg(d.provider_ref, jsonb_build_object('scope', d.scope, 'key', d.key)), '{}'::jsonb) FROM unstuck.decision d
-    WHERE d.action = 'adopt' AND d.state IN ('open', 'taken', 'finished') AND d.provider_ref IS NOT NULL AND d.at >= $1::timestamptz),
-  'reports', (
-    SELECT coalesce(jsonb_agg(jsonb_build_object('provider', r.provider, 'has_exact_times', r.has_exact_times,
-      'period', jsonb_build_object('from', r.from_at, 'to', r.to_at))), '[]'::jsonb)
-    FROM unstuck.settlement_report r WHERE r.withdrawal IS NULL AND r.to_at >= $1::timestamptz)
+    WHERE d.action = 'adopt' AND d.state IN ('open', 'taken', 'finished') AND d.provider_ref IS NOT NULL AND d.at >= $1::timestamptz)
 ) AS pool

@@ -17,6 +17,7 @@ mod repeats;
 pub(crate) mod request_keys;
 pub mod rowless;
 pub mod sent_keys;
+pub(crate) mod unowned;
 
 use std::sync::Arc;
 

@@ -50,7 +50,7 @@ impl ChargeListProperties {
 }
 
 impl ListingCapabilities {
-    pub(super) fn charge_list_visibility_delay(self) -> Seconds {
+    pub fn charge_list_visibility_delay(self) -> Seconds {
         self.list.map_or(Seconds(0), |list| list.lag)
     }
 

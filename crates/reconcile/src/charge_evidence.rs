@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::account_name;
 use crate::capabilities::ChargeListProperties;
+use crate::coverage::merge_touching_windows;
 use crate::failed_calls::ShownAttempts;
 use crate::list_check::charge_id_and_aliases;
 use crate::listed_periods::{ChargeListingOrigin, ListedChargePeriod, ListedChargePeriods};
@@ -350,6 +351,25 @@ impl ProviderChargeCache {
             .filter(|kept| {
                 kept.charge.is_fully_refunded() || kept.charge.is_being_refunded_in_full()
             })
+            .map(|kept| kept.charge.to_inner())
+            .collect()
+    }
+
+    /// Returns the parts of these periods that have not been listed on the key's own account.
+    pub fn unlisted_parts(&self, periods: &[TimeWindow]) -> Vec<TimeWindow> {
+        let listed = self.listed.get(account_name(None));
+        let listed = listed.cloned().unwrap_or_default();
+        let periods = merge_touching_windows(periods.iter().copied()).into_iter();
+        let gaps = periods.flat_map(|period| listed.uncovered_parts_of_window(period, |_| true));
+        gaps.collect()
+    }
+
+    /// Returns the charges of these periods that no row stores, and that name none.
+    pub fn charges_of_nobody(&self, periods: &[TimeWindow]) -> Vec<ObservedCharge> {
+        let periods = merge_touching_windows(periods.iter().copied());
+        self.charges_without_paid_row()
+            .filter(|kept| kept.purchase.is_none() && !kept.is_filtered && !kept.is_unpaid())
+            .filter(|kept| periods.iter().any(|period| period.includes(kept.made_at())))
             .map(|kept| kept.charge.to_inner())
             .collect()
     }

@@ -30,6 +30,7 @@ pub fn plan_json(
             "correction": proposal.step.correction(),
             "needs_statement": proposal.needs_statement,
             "proposed_statement": proposal.proposed_statement.as_ref().map(Statement::as_typed),
+            "nearest_charge": proposal.nearest_charge,
             "stated": proposal.statement().is_some(),
             "planned": id.is_some() && proposal.planned.is_some(),
             "needs_approval": proposal.approval != ApprovalRequirement::No,

@@ -77,11 +77,12 @@ async fn an_export_in_local_time_or_with_dates_stops_none_and_allows_the_true_pa
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_plan_proposes_the_only_charge_that_fits() {
+async fn the_plan_names_the_only_charge_that_fits_and_proposes_nothing() {
     let service = service_after_a_crash().await;
     service.load_export(WITH_ZONE, 0);
     let planned = service.place.run(&["resume", "--all", "--json"]);
-    assert_eq!(steps(&planned)[&4]["proposed_statement"], "tx_4");
+    assert_eq!(steps(&planned)[&4]["nearest_charge"], "tx_4");
+    assert_eq!(steps(&planned)[&4]["proposed_statement"], json!(null));
     assert_eq!(steps(&planned)[&5]["proposed_statement"], json!(null));
 }
 

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use super::session::OperatorSession;
 use crate::clock;
+use crate::lookup::account::ProviderAccountContext;
+use crate::lookup::unowned::list_unowned_charges;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
@@ -13,7 +15,7 @@ use payments::names::PaymentDisplayInfo;
 use payments::pool::{ChargesSeen, OpenPayment, Pool, PoolCharge, StatementTable};
 use payments::record::Record;
 use payments::time::{self, Seconds};
-use store::operations::statements::{ReportPeriod, StoredPoolCharge};
+use store::operations::statements::StoredPoolCharge;
 
 /// The payments that were open when a session first needed them. They only help to judge whose a charge is.
 #[derive(Debug)]
@@ -47,7 +49,7 @@ impl LookedUp {
                     ..
                 },
             ) => ChargesSeen::All,
-            Some(_) | None => ChargesSeen::Nothing,
+            Some(_) | None => ChargesSeen::NotAll,
         };
         self.payments.push((payment, seen));
         self.charges
@@ -80,10 +82,47 @@ impl OperatorSession {
 
     pub(crate) async fn statement_table(
         &self,
-        looked_up: LookedUp,
+        mut looked_up: LookedUp,
     ) -> Result<StatementTable, StoreError> {
+        for account in &self.providers {
+            Box::pin(self.add_days_around(account, &mut looked_up)).await?;
+        }
         let PoolReading { pool, payments } = Box::pin(self.read_pool(looked_up)).await?;
         Ok(StatementTable::new(pool, payments))
+    }
+
+    /// Adds the listed charges that belong to no row, whatever their amount. A lookup shows only those of its payment's.
+    async fn add_days_around(
+        &self,
+        account: &ProviderAccountContext,
+        looked_up: &mut LookedUp,
+    ) -> Result<(), StoreError> {
+        let mut payments: Vec<_> = (looked_up.payments.iter_mut())
+            .filter(|(_, seen)| *seen == ChargesSeen::All)
+            .collect();
+        if payments.is_empty() || !account.provider().can_list_charges_by_time() {
+            return Ok(());
+        }
+        let periods = payments.iter().map(|(own, _)| own.days_around());
+        let mut listed = list_unowned_charges(account, periods.collect()).await;
+        for (payment, seen) in &mut payments {
+            if !listed.covers(payment.days_around()) {
+                *seen = ChargesSeen::NotAll;
+            }
+        }
+        let links = account.provider().charge_fields_holding_our_ids();
+        let named = (self.store).attribute_charges_to_rows(&mut listed.charges, &links);
+        let named = named.await?;
+        for (charge, named) in listed.charges.into_iter().zip(named) {
+            looked_up.charges.push(PoolCharge {
+                provider: account.name().clone(),
+                charge,
+                payment: named.payment,
+                order: named.order,
+                requested_for: Vec::new(),
+            });
+        }
+        Ok(())
     }
 
     pub(super) async fn read_pool(&self, looked_up: LookedUp) -> Result<PoolReading, StoreError> {
@@ -102,10 +141,8 @@ impl OperatorSession {
             .store
             .read_pool(since.unwrap_or(clock::now().0))
             .await?;
-        for ((payment, seen), names) in payments.iter_mut().zip(names) {
+        for ((payment, _), names) in payments.iter_mut().zip(names) {
             payment.names = names;
-            let reports = stored.reports.iter();
-            *seen = reports.fold(*seen, |seen, report| seen.max(seen_in(report, payment)));
         }
         let mut all: BTreeMap<&RecordId, &OpenPayment> = BTreeMap::new();
         for payment in (open.payments.iter()).chain(payments.iter().map(|(own, _)| own)) {
@@ -193,17 +230,4 @@ impl OperatorSession {
             usual_delay,
         })
     }
-}
-
-fn seen_in(report: &ReportPeriod, payment: &OpenPayment) -> ChargesSeen {
-    let (record, period) = (&payment.record, report.period);
-    if (record.provider.as_ref()).is_some_and(|own| *own != report.provider)
-        || !period.includes(record.created_at)
-    {
-        return ChargesSeen::Nothing;
-    }
-    if report.has_exact_times && period.includes(payment.period.to) {
-        return ChargesSeen::All;
-    }
-    ChargesSeen::Some
 }

@@ -82,6 +82,8 @@ pub struct ProposedRecoveryStep {
     pub needs_statement: bool,
     /// What the pool proposes to state about a payment that needs a statement.
     pub proposed_statement: Option<Statement>,
+    /// The charge that only its amount and time speak for.
+    pub nearest_charge: Option<ProviderRef>,
 }
 
 impl ProposedRecoveryStep {
@@ -263,6 +265,7 @@ impl ProposedRecoveryStep {
             after: Vec::new(),
             needs_statement: step == NextStep::State,
             proposed_statement: None,
+            nearest_charge: None,
         }
     }
 
@@ -294,11 +297,13 @@ impl ProposedRecoveryStep {
         }
     }
 
-    /// Names what the pool proposes. The nearest charge is no proposal, and is shown only in the table.
     pub fn suggest(&mut self, suggestion: Suggestion) {
-        if let Suggestion::Proposed { statement, why } = suggestion {
-            self.why = format!("Proposed: {} ({why}). {}", statement.as_typed(), self.why);
-            self.proposed_statement = Some(statement);
+        match suggestion {
+            Suggestion::Proposed { statement, why } => {
+                self.why = format!("Proposed: {} ({why}). {}", statement.as_typed(), self.why);
+                self.proposed_statement = Some(statement);
+            }
+            Suggestion::Nearest(statement) => self.nearest_charge = statement.charge().cloned(),
         }
     }
 

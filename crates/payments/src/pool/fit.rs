@@ -5,7 +5,7 @@ use crate::evidence::{ChargeStatusClass, ObservedCharge};
 use crate::query::TimeWindow;
 use crate::time::{self, Instant, Seconds};
 
-/// A report without a time zone, or with dates alone, may be off by this much either way.
+/// A report without a time zone, or with dates alone, may be off by this much either way. So may a late charge.
 const ROUGH_TIME_MARGIN: Seconds = Seconds(86_400);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,6 +59,10 @@ impl OpenPayment {
         if !pooled.charge.details.has_rough_time {
             return self.period;
         }
+        self.days_around()
+    }
+
+    pub fn days_around(&self) -> TimeWindow {
         TimeWindow {
             from: ROUGH_TIME_MARGIN.before(self.period.from),
             to: ROUGH_TIME_MARGIN.after(self.period.to),
@@ -94,6 +98,9 @@ impl Pool {
         {
             return Fit::No(Misfit::Owner);
         }
+        if pooled.ids().any(|id| self.recorded.contains_key(id)) {
+            return Fit::No(Misfit::Owner);
+        }
         // The order's own charge is money of this purchase, whatever its amount and time.
         if is_own_order.is_none() {
             if !payment.has_price_of(charge) {
@@ -104,14 +111,22 @@ impl Pool {
                 return Fit::No(Misfit::Time);
             }
         }
-        if pooled.ids().any(|id| self.recorded.contains_key(id)) {
-            return Fit::No(Misfit::Owner);
-        }
         Fit::Possible
     }
 
     pub(super) fn fits(&self, pooled: &PoolCharge, payment: &OpenPayment) -> bool {
         pooled.may_hold_money() && !matches!(self.fit(pooled, payment), Fit::No(_))
+    }
+
+    /// Whether a charge may be the payment's after all, with a surcharge, in another currency, or made late.
+    pub(super) fn raises_doubt(&self, pooled: &PoolCharge, payment: &OpenPayment) -> bool {
+        let is_near = |at| payment.days_around().includes(at);
+        pooled.may_hold_money()
+            && match self.fit(pooled, payment) {
+                Fit::Named | Fit::Possible => true,
+                Fit::No(Misfit::Amount | Misfit::Time) => pooled.made_at().is_none_or(is_near),
+                Fit::No(Misfit::Owner) => false,
+            }
     }
 
     /// Returns by how much a charge lies outside the time at which the payment's own is expected.

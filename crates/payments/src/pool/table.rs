@@ -1,6 +1,7 @@
 //! The table in which statements are made and approved, and what it proposes.
 //!
-//! A proposal is no statement until a person accepts it. Time alone proves nothing, so it only yields the nearest charge.
+//! A proposal is no statement until a person accepts it. Amount and time prove nothing, so they only yield the nearest
+//! charge, and keep a `none` from being proposed.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,12 +14,11 @@ use crate::ids::{ProviderRef, RecordId};
 use crate::money::Money;
 use crate::time::Instant;
 
-/// How many of the charges of a payment's time have been read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+/// Whether the providers themselves have shown all charges of a payment, and of the days around it. An export may be
+/// filtered, and shows no absence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChargesSeen {
-    Nothing,
-    /// A report includes the payment's beginning, but may end too early or be off by hours.
-    Some,
+    NotAll,
     All,
 }
 
@@ -121,12 +121,16 @@ impl Pool {
         let payers = fitting.iter();
         let distances = (fitting.iter())
             .filter_map(|open| Some((self.nearness(pooled, open)?, &open.record.id)));
+        let closest = match fitting.as_slice() {
+            [only] => Some(&only.record.id),
+            _ => distances.min().map(|(_, id)| id),
+        };
         Candidates {
             count: fitting.len(),
             with_its_payer: payers
                 .filter(|open| open.has_payer_of(&pooled.charge))
                 .count(),
-            closest: distances.min().map(|(_, id)| id),
+            closest,
         }
     }
 
@@ -153,8 +157,8 @@ impl Pairing<'_> {
         if let Some((pooled, why)) = self.certain_pair(payment, &fitting) {
             return Some(Suggestion::proposed(pair(pooled), why));
         }
-        if fitting.is_empty()
-            && seen == ChargesSeen::All
+        if seen == ChargesSeen::All
+            && !(pool.charges.iter()).any(|pooled| pool.raises_doubt(pooled, payment))
             && self.payable_checkout(payment).is_none()
         {
             return Some(Suggestion::proposed(Statement::NoCharge, "no charge fits"));
@@ -164,11 +168,11 @@ impl Pairing<'_> {
             return Some(Suggestion::Nearest(pair(pooled)));
         }
         let are_all_closer_to_others = fitting.iter().all(|(_, all)| all.closest.is_some());
-        (are_all_closer_to_others && seen > ChargesSeen::Nothing)
+        (are_all_closer_to_others && seen == ChargesSeen::All)
             .then_some(Suggestion::Nearest(Statement::NoCharge))
     }
 
-    /// Returns the one charge that more than its time ties to the payment, and what does.
+    /// Returns the one charge that an id or its payer ties to the payment, and what does.
     fn certain_pair<'p>(
         &self,
         payment: &OpenPayment,
@@ -183,12 +187,8 @@ impl Pairing<'_> {
         if let Some(pooled) = only(&|pooled, _| self.pool.fit(pooled, payment) == Fit::Named) {
             return Some((pooled, "it names the payment"));
         }
-        if let Some(pooled) =
-            only(&|pooled, all| all.with_its_payer == 1 && payment.has_payer_of(&pooled.charge))
-        {
-            return Some((pooled, "same payer"));
-        }
-        let pooled = only(&|_, all| all.count == 1 && fitting.len() == 1)?;
-        Some((pooled, "the only fit"))
+        let pooled =
+            only(&|pooled, all| all.with_its_payer == 1 && payment.has_payer_of(&pooled.charge))?;
+        Some((pooled, "same payer"))
     }
 }

@@ -203,7 +203,7 @@ fn time_alone_proposes_nothing() {
 }
 
 #[test]
-fn the_only_fit_and_the_same_payer_are_proposed() {
+fn the_same_payer_is_proposed_and_the_only_fit_is_not() {
     let mut pool = one_price();
     pool.payments[0].names.email = Some("Ana@example.org".to_owned());
     pool.charges[0].charge.details.email = Some("ana@example.org".to_owned());
@@ -211,7 +211,7 @@ fn the_only_fit_and_the_same_payer_are_proposed() {
     pool.charges.push(charge("tx_d", 700, 1_121));
     let suggested = suggestions(pool, ChargesSeen::All);
     assert_eq!(suggested[0], "tx_a: same payer");
-    assert_eq!(suggested[3], "tx_d: the only fit");
+    assert_eq!(suggested[3], "nearest tx_d");
 }
 
 #[test]
@@ -221,8 +221,26 @@ fn none_is_proposed_only_if_all_charges_were_seen_and_no_checkout_is_open() {
         suggestions(alone(), ChargesSeen::All),
         ["none: no charge fits"]
     );
-    assert_eq!(suggestions(alone(), ChargesSeen::Some), ["nearest none"]);
-    assert_eq!(suggestions(alone(), ChargesSeen::Nothing), [""]);
+    assert_eq!(suggestions(alone(), ChargesSeen::NotAll), [""]);
+
+    for (cents, second, other_payment, suggested) in [
+        (515, 1_001, None, "nearest none"),
+        (500, 80_000, None, "nearest none"),
+        (500, 99_000, None, "none: no charge fits"),
+        (
+            500,
+            1_001,
+            Some(PaymentId::new("b")),
+            "none: no charge fits",
+        ),
+    ] {
+        let mut beside = alone();
+        beside.charges.push(PoolCharge {
+            payment: other_payment,
+            ..charge("tx_x", cents, second)
+        });
+        assert_eq!(suggestions(beside, ChargesSeen::All), [suggested]);
+    }
 
     let mut unpaid = alone();
     let mut checkout = charge("pi_a", 500, 1_001);

@@ -100,7 +100,6 @@ pub struct StoredPool {
     /// The charges that were read for statements come before those of reports.
     pub charges: Vec<StoredPoolCharge>,
     pub recorded: BTreeMap<ProviderRef, RecordId>,
-    pub reports: Vec<ReportPeriod>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -109,13 +108,6 @@ pub struct StoredPoolCharge {
     pub charge: ObservedCharge,
     pub is_reported: bool,
     pub requested_for: Vec<RecordId>,
-}
-
-#[derive(Debug, Deserialize)]
-pub struct ReportPeriod {
-    pub provider: ProviderName,
-    pub period: TimeWindow,
-    pub has_exact_times: bool,
 }
 
 struct PoolRow {

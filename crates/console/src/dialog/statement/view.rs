@@ -163,7 +163,7 @@ impl Entry {
                 Standing::new(StyleRole::Dim, "nearest", why, None)
             }
             Some(Suggestion::Nearest(_)) => {
-                let why = "by its time alone. Check it in the provider's portal, and take it with Ctrl+N.";
+                let why = "by its amount and time alone. Check it in the provider's portal, and take it with Ctrl+N.";
                 Standing::new(StyleRole::Dim, "nearest", why, charge)
             }
             None => {
