@@ -56,7 +56,7 @@ const PAYMENT_COLUMN_ROLES: ColumnRoleDefinitions = &[
     ("record", Link, false, "The link to the payment's idempotency record."),
     ("order_id", Id, false, "The order or invoice that the payment pays."),
     ("order_paid", Setting(&["once", "several"]), false, "How often an order is paid. Use `several` for renewals, deposits and \
-        split tender."),
+        split tender. A refund of an order's second charge is named only if `once` is written."),
     ("amount", Amount, false, "The amount of money."),
     AMOUNT_UNIT_SETTING,
     ("currency", Text, false, "The ISO 4217 code of the currency. Without it, the order's currency is used."),

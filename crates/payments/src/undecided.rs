@@ -78,14 +78,16 @@ impl UndecidedPart {
     }
 }
 
-/// What the mapping ties together by a line that is still listed under `not_confirmed`.
+/// What the mapping ties together by a default, or by a line that is still listed under `not_confirmed`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GuessedLink {
     /// The payments of one idempotency key.
     Key,
-    /// The payments of one order, which is taken to be paid once.
+    /// The payments of one order.
     Order,
+    /// The charges of one order, which is taken to be paid once.
+    PaidOnce,
 }
 
 impl GuessedLink {
@@ -93,9 +95,8 @@ impl GuessedLink {
     pub fn of_role(role: &str) -> Option<Self> {
         match role {
             "payments.record" | "idempotency_keys.key" => Some(Self::Key),
-            "payments.order_id" | "payments.order_paid" | "idempotency_keys.order_id" => {
-                Some(Self::Order)
-            }
+            "payments.order_id" | "idempotency_keys.order_id" => Some(Self::Order),
+            "payments.order_paid" => Some(Self::PaidOnce),
             _ => None,
         }
     }

@@ -16,6 +16,7 @@ pub enum RefundObstacle {
     Invoices,
     DaysApart,
     Guessed,
+    MayBePaidAgain,
     Stated,
     Dispute,
     RefundPending,
@@ -41,6 +42,10 @@ impl RefundObstacle {
             Self::DaysApart => "the charges are more than a day apart, as renewals would be",
             Self::Guessed => {
                 "only a line of the mapping that is listed under not_confirmed ties the charges together"
+            }
+            Self::MayBePaidAgain => {
+                "one charge may be for an extra, or for a share of the bill. If no order of yours is paid like that, \
+                 write order_paid = \"once\" in the mapping of the payments, and keep it off not_confirmed"
             }
             Self::Stated => "only a person's statement ties one of the charges to the purchase",
             Self::Dispute => "a charge is disputed, and a refund on top would pay twice",

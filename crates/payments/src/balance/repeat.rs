@@ -12,10 +12,8 @@ pub(super) fn missing_fact(purchase: &Purchase, pair: [&Entry; 2]) -> Option<Ref
     if pair.iter().any(is_stated) {
         return Some(RefundObstacle::Stated);
     }
-    let if_guessed = |link| {
-        let is_guessed = purchase.decisions.guessed.contains(&link);
-        is_guessed.then_some(RefundObstacle::Guessed)
-    };
+    let is_guessed = |link| purchase.decisions.guessed.contains(&link);
+    let if_guessed = |link| is_guessed(link).then_some(RefundObstacle::Guessed);
     // Only the ids on the charges count here, and no row that was paired with them for lack of another.
     if let [Some(first), Some(second)] = pair.map(|entry| entry.owner.row()) {
         let key = |row: usize| purchase.rows.get(row)?.operation.as_ref();
@@ -31,6 +29,9 @@ pub(super) fn missing_fact(purchase: &Purchase, pair: [&Entry; 2]) -> Option<Ref
     }
     if are_over_a_day_apart(purchase, pair) {
         return Some(RefundObstacle::DaysApart);
+    }
+    if is_guessed(GuessedLink::PaidOnce) {
+        return Some(RefundObstacle::MayBePaidAgain);
     }
     if_guessed(GuessedLink::Order)
 }

@@ -90,6 +90,10 @@ impl PgStore {
             decisions.guessed = roles
                 .filter_map(|role| GuessedLink::of_role(role))
                 .collect();
+            let payments = mapping.tables.get(&mapping::Relation::Payments);
+            if payments.is_some_and(|table| !table.has_column_role("order_paid")) {
+                decisions.guessed.insert(GuessedLink::PaidOnce);
+            }
             for (relation, _) in mapping.undecided_tables() {
                 if relation == mapping::Relation::Orders {
                     decisions.unmapped.insert(UnmappedRows::Orders);
