@@ -304,7 +304,7 @@ impl PlanDialog {
                 resume.on_response(steps, data, msg, now)
             }
             (PlanDialogResponse::Group(msg), _, PlanSubject::Review(review)) => {
-                review.on_response(steps, data, msg, now)
+                review.on_response(steps, data, msg)
             }
             (PlanDialogResponse::ReadBack(read), ..) => {
                 if let Some(finished) = self.result_with_unknown_outcome() {

@@ -53,10 +53,6 @@ impl ReviewDialog {
             .flat_map(ApprovalReview::waiting_requests)
     }
 
-    fn only_request(&self) -> Option<&ApprovalRequest> {
-        self.review.as_ref()?.only_request()
-    }
-
     /// Returns the number of requests that the plan needs and its author has not stored.
     fn unsent(&self) -> Option<usize> {
         let count = self.review.as_ref()?.unsent_approval_request_count();
@@ -71,8 +67,7 @@ impl ReviewDialog {
                 .is_some_and(|at| MAX_BATCH_DURATION.after(at) > data.database_time_for_ages(now))
     }
 
-    /// Checks that this operator may give the verdict. A single request is approved only after she has seen that her
-    /// own lookup leads to the same step.
+    /// Checks that this operator may give the verdict.
     fn check(
         &self,
         verdict: ApprovalVerdict,
@@ -89,20 +84,8 @@ impl ReviewDialog {
         if verdict == ApprovalVerdict::Withdraw {
             return approval::withdraw_approval_request(first, "", context).map(drop);
         }
-        approval::refuse_approval_request(first, "", context, data.database_time_for_ages(now))?;
-        match (verdict, self.only_request(), data.records.get(&first.id)) {
-            (ApprovalVerdict::Approve, Some(_), _) if data.look_up.is_some() => Err(
-                StepRefusal::new("The provider has not answered yet.", "Wait a moment."),
-            ),
-            (ApprovalVerdict::Approve, Some(request), Some(record)) => {
-                approval::approval_phrase(request, record, context).map(drop)
-            }
-            (ApprovalVerdict::Approve, Some(_), None) => Err(StepRefusal::new(
-                "You have not looked the payment up.",
-                "Press l.",
-            )),
-            _ => Ok(()),
-        }
+        let at = data.database_time_for_ages(now);
+        approval::refuse_approval_request(first, "", context, at).map(drop)
     }
 
     /// Says what this operator can do about the requests.
@@ -126,11 +109,7 @@ impl ReviewDialog {
                 page.add_remark(own + Text::key("w") + " withdraws it.");
             }
             (Some(_), false) => {
-                let lookup = self.only_request().map(|only| own_lookup(only, data));
-                page.add_note("Your lookup", lookup);
-                if data.look_up.is_none()
-                    && let Err(refused) = self.check(ApprovalVerdict::Approve, data, now)
-                {
+                if let Err(refused) = self.check(ApprovalVerdict::Approve, data, now) {
                     page.add_remark(caution(format!("It cannot be approved. {refused}")));
                 }
             }
@@ -148,9 +127,6 @@ impl ReviewDialog {
         let verdict = match (command, &steps.phase) {
             (Command::Row(RowCommand::Back), DialogPhase::Plan) => {
                 return Some(DialogToOpen::Nothing.into());
-            }
-            (Command::Row(RowCommand::LookUp), _) => {
-                return Some(DialogToOpen::LookUp(vec![self.only_request()?.id.clone()]).into());
             }
             (Command::Guard(PlanDialogCommand::Again), _) => {
                 return Some(DialogToOpen::Review(self.subject.clone()).into());
@@ -298,21 +274,13 @@ impl ReviewDialog {
         steps: &mut DialogWizardState,
         data: &ConsoleData,
         msg: BulkTaskResponse,
-        now: Now,
     ) -> UiRequests {
         match (msg, &steps.phase) {
             (BulkTaskResponse::Requests(read), DialogPhase::Preparing | DialogPhase::Plan) => {
                 let waits = read.waiting_requests().next().is_some();
                 self.phrase = waits.then(|| read.confirmation_phrase(&data.setup.context));
-                let is_first = self.review.replace(read).is_none();
+                self.review = Some(read);
                 steps.go_to_phase(DialogPhase::Plan);
-                let may_decide = data
-                    .action_blocked_reason(RequestedAction::Resume, now)
-                    .is_none()
-                    && self.check(ApprovalVerdict::Refuse, data, now).is_ok();
-                if let Some(request) = self.only_request().filter(|_| is_first && may_decide) {
-                    return DialogToOpen::LookUp(vec![request.id.clone()]).into();
-                }
             }
             (BulkTaskResponse::Failed(why), DialogPhase::Preparing) => {
                 steps.show_refusal(refusal_needing_new_plan(why));
@@ -333,19 +301,4 @@ pub(super) fn decided_request<'w>(
     let mut own = listed.filter(|one| subject.includes(one));
     let first = own.clone().next();
     first.filter(|_| own.all(|one| one.state != ApprovalState::Waiting))
-}
-
-fn own_lookup(request: &ApprovalRequest, data: &ConsoleData) -> String {
-    let record = data.records.get(&request.id);
-    let lookups = record.into_iter().flat_map(|record| &record.evidence);
-    match lookups.max_by_key(|lookup| (lookup.started_at, lookup.id)) {
-        _ if data.look_up.is_some() => "asking the provider".to_owned(),
-        Some(own) if own.operator == data.setup.context.operator => format!(
-            "{} at {}{}",
-            own.outcome.as_str(),
-            format_time_of_day(own.started_at),
-            if own.id.is_some() { "" } else { ", not stored" }
-        ),
-        Some(_) | None => "none yet".to_owned(),
-    }
 }

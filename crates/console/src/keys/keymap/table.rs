@@ -141,7 +141,6 @@ pub const KEYMAP: &[Binding] = &[
     key_binding(S::Asked, &[char_key('A')], Do::Guard(Guard::Approve), "Approve, after typing the confirmation phrase", Some((1, "approve…"))),
     key_binding(S::Asked, &[char_key('R')], Do::Guard(Guard::Refuse), "Refuse, with an optional reason", Some((2, "refuse…"))),
     key_binding(S::Asked, &[char_key('w')], Do::Guard(Guard::TakeBack), "Withdraw your own request, with an optional reason", None),
-    key_binding(S::Asked, &[char_key('l')], Do::Row(Row::LookUp), "Ask the provider again about the payment of a single request", None),
     key_binding(S::Asked, &[char_key('c'), char_key('y')], Do::App(App::Copy), "Copy the request", Some((6, "copy"))),
     key_binding(S::Asked, &[named_key(Key::Esc), char_key('q'), ctrl_key('c')], Do::Row(Row::Back), "Close. Nothing was sent", Some((5, "close"))),
     key_binding(S::Reason, &[named_key(Key::Enter)], Do::Row(Row::Enter), "Next step", Some((1, "next step"))),

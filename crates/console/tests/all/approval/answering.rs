@@ -23,13 +23,11 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     for line in [
         "dana (database role ops_dana), ticket INC-2291",
         REASON,
-        "YOUR LOOKUP  CAPTURED at",
         "take the lease (attempt 3 -> 4)",
         "PLAN HASH",
     ] {
         shows(&console, line);
     }
-    assert_eq!(console.lookups, 1);
     console
         .keys("A")
         .write(yes().strip_suffix('0').expect("the last digit"))
@@ -59,10 +57,7 @@ fn a_step_that_may_charge_is_read_in_full_also_under_the_id_of_another_plan() {
         "when requested",
         "PLAN HASH",
     ];
-    for line in whole
-        .into_iter()
-        .chain(["This may charge the customer", "YOUR LOOKUP"])
-    {
+    for line in whole.into_iter().chain(["This may charge the customer"]) {
         shows(&console, line);
     }
     let requests = &mut record_facts(&mut console).approvals;
@@ -89,15 +84,6 @@ fn a_request_of_an_earlier_release_has_no_plan_id_and_is_approved() {
     log_in_as(&mut console, "lee");
     console.keys("8<Enter>A").write(&yes()).keys("<Enter>");
     assert_eq!(sent(&console), ["approve"]);
-}
-
-#[test]
-fn nothing_is_approved_before_the_provider_has_answered() {
-    let mut console = reads_it("dark");
-    console.key(console::keys::key::Chord::from_char('l'));
-    console.key(console::keys::key::Chord::from_char('A'));
-    shows(&console, "The provider has not answered yet.");
-    assert!(!screen_has_phrase(&console));
 }
 
 #[test]
@@ -202,7 +188,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
                     why: "none".into(),
                 };
             },
-            "It cannot be approved.",
+            "REFUSED.",
         ),
         (
             |console| record_facts(console).detail.record.version = Version::new("e".repeat(64)),
@@ -218,7 +204,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         ),
         (
             |console| record_facts(console).approvals[0].plan = None,
-            "? NOT KNOWN. The plan cannot be read",
+            "The plan does not match its hash",
         ),
     ];
     for (spoil, says) in spoils {
@@ -228,14 +214,11 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         console.keys("<Esc>");
         console.poll_now();
         console.keys("8<Enter>");
+        console.keys("A").write(&yes()).keys("<Enter>");
         shows(&console, says);
-        console.keys("A");
-        assert!(
-            !screen_has_phrase(&console),
-            "{says}: there is nothing to type"
-        );
+        assert_eq!(sent(&console), Vec::<&str>::new(), "{says}");
         // No is always there.
-        console.keys("R<Enter>");
+        console.keys("<Esc>8<Enter>R<Enter>");
         assert_eq!(sent(&console), ["refuse"], "{says}");
     }
 }
@@ -246,10 +229,6 @@ fn record_facts(console: &mut Console) -> &mut guard::record_history::RecordWith
         .values_mut()
         .find(|record_facts| !record_facts.approvals.is_empty())
         .expect("a request")
-}
-
-fn screen_has_phrase(console: &Console) -> bool {
-    super::rendered(console).contains(&yes())
 }
 
 #[test]
