@@ -318,11 +318,9 @@ fn verdict_json(
 /// Returns the verdict's JSON object for a search that had no match or several. The reply to the customer then only
 /// says that the case is being checked.
 fn failed_search_json(what: &str, refused: &TriageSearchError, language: &ReplyLanguage) -> Value {
-    let case = SupportCase {
-        asked: Some(what.to_owned()),
-        ..SupportCase::default()
-    }
-    .with_personal_data_masked();
+    let mut case = SupportCase::default();
+    case.set_asked(what);
+    let case = case.with_personal_data_masked();
     let is = SupportCaseVerdict {
         because: vec![refused.message_text()],
         ..verdict::decide_support_case_verdict(&SupportCase::default())

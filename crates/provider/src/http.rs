@@ -260,6 +260,11 @@ impl HttpProvider {
         self.client.outage()
     }
 
+    /// Returns the message of the provider's last error. It may quote a customer, so only `doctor` shows it.
+    pub fn last_error_message(&self) -> Option<String> {
+        self.client.last_message().take()
+    }
+
     /// Returns the number of requests that this process has sent.
     pub fn requests_sent(&self) -> u64 {
         self.client.requests_sent()

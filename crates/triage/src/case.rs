@@ -24,6 +24,7 @@ pub(crate) use payments::terms::PaymentsAllowedPerOrder;
 use payments::time::{Instant, Seconds};
 
 mod amount;
+mod asked;
 mod charge;
 mod lookups;
 mod masked;

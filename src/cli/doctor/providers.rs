@@ -58,6 +58,9 @@ pub(super) async fn check_providers(
             &name,
             &provider.probe_key_permissions().await,
         ));
+        findings.extend(provider.last_error_message().map(|message| {
+            unavailable(format!("provider {name}: its last error says: {message}"))
+        }));
         if provider.is_stripe() {
             stripe.get_or_insert(provider);
         }

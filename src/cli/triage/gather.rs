@@ -225,7 +225,7 @@ async fn read_support_case_for_records(
              payment instead."
         )));
     };
-    inquiry.case.asked = Some(what.to_owned());
+    inquiry.case.set_asked(what);
     Ok((inquiry, id))
 }
 

@@ -92,8 +92,7 @@ async fn first_known_charge(
 
 /// Builds the support case for a charge that nothing shows to be ours.
 pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> SupportCase {
-    SupportCase {
-        asked: Some(what.to_owned()),
+    let mut case = SupportCase {
         now: Some(found.asked_at),
         payments: Some(Vec::new()),
         charges: Some(Vec::new()),
@@ -104,5 +103,7 @@ pub(super) fn case_for_unmatched_charge(found: &FoundCharge, what: &str) -> Supp
         }),
         unattributed: vec![Charge::looked_up(found.charge.clone(), found.asked_at)],
         ..SupportCase::default()
-    }
+    };
+    case.set_asked(what);
+    case
 }

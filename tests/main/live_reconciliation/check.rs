@@ -361,3 +361,38 @@ async fn the_key_can_come_from_a_file_or_a_command() {
         "{strong:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pasted_message_stays_out_of_every_export() {
+    let shop = Shop::open().await;
+    let place = shop.machine("");
+    let message = "My order ord-3 was charged twice. Erika Beispiel, Lindenweg 3";
+    for form in ["--json", "--md", "--svg"] {
+        let file = format!("case{form}.json");
+        let ran = place.run(&["triage", message, "--lookup", form, "--export", &file]);
+        let bundle = std::fs::read_to_string(place.path().join(file)).unwrap();
+        for text in [&ran.output, &bundle] {
+            assert!(text.contains("ord-3"), "{text}");
+            assert!(
+                !text.contains("Erika") && !text.contains("Lindenweg"),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_orders_second_charge_is_refunded_only_where_the_mapping_says_that_it_is_paid_once() {
+    let shop = Shop::open().await;
+    shop.pay("extra", Some(3), 300);
+    let stated = shop.machine("");
+    let text = std::fs::read_to_string(stated.path().join("unstuck.toml")).unwrap();
+    let unstated = text.replace("order_paid = \"once\"\n", "");
+    let unstated = stated.copy().file("unstuck.toml", &unstated);
+    let words = ["triage", "ord-3", "--lookup", "--json"];
+
+    let ticket = unstated.run(&words).json();
+    assert_eq!(ticket["give_back"], json!([]));
+    assert!(ticket.to_string().contains("write order_paid"), "{ticket}");
+    assert_ne!(stated.run(&words).json()["give_back"], json!([]));
+}

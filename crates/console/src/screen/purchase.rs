@@ -235,11 +235,13 @@ impl PurchasePage {
         let out = UiRequests::none()
             .with_effects(unread.take(MAX_RECORDS_PER_SUPPORT_CASE).map(Effect::Open));
         let read_at = read.now.unwrap_or_else(|| data.database_time_for_ages(now));
-        let read = SupportCase {
+        let mut read = SupportCase {
             found: vec![id.clone()],
-            asked: self.search.text.clone().or(read.asked),
             ..*read
         };
+        if let Some(text) = &self.search.text {
+            read.set_asked(text);
+        }
         (self.answered, self.trouble) = (
             Some(Box::new(SupportCaseWithVerdict::new(
                 data,

@@ -127,9 +127,9 @@ struct AdapterFile {
     /// reports that part. With `counts_as_refunded`, it may be included in the refunded amount.
     #[serde(default)]
     uncaptured: UncapturedAmountPolicy,
-    /// The provider's own message in an error response, which is shown to the operator.
+    /// The provider's own message in an error response, which only `unstuck doctor` shows.
     error: Option<JsonPointer>,
-    /// The provider's own error code, which is shown with its message.
+    /// The provider's own error code, which lookups and the audit log show in place of the message.
     error_code: Option<JsonPointer>,
     /// How fast the provider may be asked, and how it searches for several payments at once.
     #[serde(default)]

@@ -3,10 +3,10 @@
 use crate::adapter::{Adapter, NotFoundPattern};
 use crate::json::{Json, JsonPointer};
 use crate::transport::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};
-use crate::transport::reply::{outage_meaning, parse_json_body, sanitize_provider_text};
+use crate::transport::reply::{outage_meaning, parse_json_body};
 
 /// Returns the body, or `None` if the provider says that there is no such object. The reason for an
-/// error includes the provider's own message, because it often says what to do.
+/// error reaches the audit log and reports, so it has only the provider's code, and not its message.
 pub fn classify_response(
     reply: &ProviderHttpResponse,
     absent: &[NotFoundPattern],
@@ -46,17 +46,13 @@ pub fn classify_response(
             }
             Err(why) => why,
         },
+        400 => "the provider rejects the request",
         _ => "unexpected HTTP status for a lookup",
     };
-    let description = json
-        .as_ref()
-        .ok()
-        .and_then(|json| provider_error_message(adapter, json, client));
-    Err(match description {
-        Some(description) if status == 400 => format!("{status}: {description}"),
-        Some(description) => format!("{status}: {meaning}. The provider says: {description}"),
-        None => format!("{status}: {meaning}"),
-    })
+    let text_at =
+        |at: &Option<JsonPointer>| json.as_ref().ok()?.value_at(at.as_ref()?)?.scalar_text();
+    let code = client.note_error(text_at(&adapter.error_code), text_at(&adapter.error));
+    Err(format!("{status}: {meaning}{code}"))
 }
 
 fn is_success_response(adapter: &Adapter, json: &Json) -> bool {
@@ -74,21 +70,5 @@ fn matches_not_found_pattern(
             (reply.body.trim_ascii().is_empty() && reply.status != 200)
                 || matches!(json, Some(Json::Object(members)) if members.is_empty())
         }
-    }
-}
-
-/// Returns the provider's error message with its code.
-fn provider_error_message(
-    adapter: &Adapter,
-    json: &Json,
-    client: &ReadOnlyHttpClient,
-) -> Option<String> {
-    let part = |at: &Option<JsonPointer>| {
-        sanitize_provider_text(json.value_at(at.as_ref()?)?.scalar_text()?, client)
-    };
-    match (part(&adapter.error), part(&adapter.error_code)) {
-        (Some(text), Some(code)) => Some(format!("{text} (code {code})")),
-        (None, Some(code)) => Some(format!("code {code}")),
-        (text, None) => text,
     }
 }

@@ -9,6 +9,7 @@ mod status;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
@@ -95,7 +96,7 @@ pub enum ProviderRequestError {
     /// The body exceeds the size limit.
     #[error("the response is larger than the size limit")]
     TooLarge,
-    /// The login failed. The text has the status and the provider's message, with secrets masked.
+    /// The login failed. The text has the status and the provider's code.
     #[error("the login failed with {0}")]
     Login(String),
     #[error("the response does not have the provider's signature")]
@@ -119,6 +120,7 @@ pub struct ReadOnlyHttpClient {
     /// A search index can be down by itself, and most lookups can do without it.
     search_breaker: CircuitBreaker,
     sent: AtomicU64,
+    last_message: Mutex<Option<String>>,
 }
 
 impl fmt::Debug for ReadOnlyHttpClient {
@@ -167,7 +169,13 @@ impl ReadOnlyHttpClient {
             breaker: CircuitBreaker::default(),
             search_breaker: CircuitBreaker::default(),
             sent: AtomicU64::new(0),
+            last_message: Mutex::default(),
         })
+    }
+
+    /// Returns the message of the provider's last error.
+    pub fn last_message(&self) -> MutexGuard<'_, Option<String>> {
+        (self.last_message.lock()).unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn requests_sent(&self) -> u64 {

@@ -1,12 +1,13 @@
-//! Reads what any response has, whatever was asked: its status, its JSON, and an error text that is safe to show.
+//! Reads what any response has, whatever was asked: its status, its JSON, and its error.
 
 use safetext::mask::SensitiveDataMasker;
 
 use super::get_only::{ProviderHttpResponse, ReadOnlyHttpClient};
 use crate::json::Json;
 
-/// The most characters of a provider's error message that are shown.
-const MAX_ERROR_MESSAGE_CHARS: usize = 200;
+const MAX_ERROR_MESSAGE_CHARS: usize = 500;
+
+const MAX_CODE_CHARS: usize = 60;
 
 /// Explains a status that any other request would probably get too.
 pub fn outage_meaning(status: u16) -> Option<&'static str> {
@@ -27,27 +28,23 @@ pub fn parse_json_body(reply: &ProviderHttpResponse) -> Result<Json, String> {
     Json::parse(text).map_err(|why| format!("the response is not valid JSON ({why})"))
 }
 
-/// Returns a provider's text on one line, shortened, with personal data and secrets masked.
-pub fn sanitize_provider_text(text: &str, client: &ReadOnlyHttpClient) -> Option<String> {
-    let plain = |c: char| if c.is_control() { ' ' } else { c };
-    let line = client
-        .redact_secrets(text)
-        .chars()
-        .take(MAX_ERROR_MESSAGE_CHARS.saturating_mul(4))
-        .map(plain)
-        .collect::<String>();
-    let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
-    let hidden = SensitiveDataMasker::default().mask_text(&line).into_owned();
-    // Stripe names the missing permission last, so a long text loses its middle.
-    let shown = match hidden.chars().count().checked_sub(MAX_ERROR_MESSAGE_CHARS) {
-        None | Some(0) => hidden,
-        Some(over) => {
-            let half = MAX_ERROR_MESSAGE_CHARS / 2;
-            let (start, end) = (hidden.chars().take(half), hidden.chars().skip(half + over));
-            start.chain(['…']).chain(end).collect()
+impl ReadOnlyHttpClient {
+    /// Returns the end of a sentence that names an error's code. The message may quote a customer, so it is kept only
+    /// for `doctor`.
+    pub fn note_error(&self, code: Option<&str>, message: Option<&str>) -> String {
+        if let Some(message) = message {
+            let words = self.redact_secrets(message);
+            let line = words.split_whitespace().collect::<Vec<_>>().join(" ");
+            let line: String = line.chars().take(MAX_ERROR_MESSAGE_CHARS).collect();
+            let masked = SensitiveDataMasker::default().mask_text(&line).into_owned();
+            *self.last_message() = Some(masked);
         }
-    };
-    // More text may follow the message, so its full stop is removed.
-    let shown = shown.trim_end_matches('.');
-    (!shown.is_empty()).then(|| shown.to_owned())
+        let is_of_code = |sign: char| sign.is_ascii_alphanumeric() || "_-.".contains(sign);
+        match code.map(|code| self.redact_secrets(code)) {
+            Some(code) if code.len() <= MAX_CODE_CHARS && code.chars().all(is_of_code) => {
+                format!(" (code {code})")
+            }
+            Some(_) | None => String::new(),
+        }
+    }
 }

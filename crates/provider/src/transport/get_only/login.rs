@@ -16,7 +16,7 @@ use crate::json::Json;
 use crate::time::parse_time;
 use crate::transport::credentials::{REDACTION_PLACEHOLDER, sensitive_header_value};
 use crate::transport::fixed::LoginOrStatusPostRequest;
-use crate::transport::reply::{parse_json_body, sanitize_provider_text};
+use crate::transport::reply::parse_json_body;
 
 /// A token is replaced this long before it expires.
 const TOKEN_REFRESH_MARGIN: Seconds = Seconds(60);
@@ -127,14 +127,12 @@ impl ReadOnlyHttpClient {
             400 | 401 | 403 => "check the client id and the secret",
             _ => "unexpected HTTP status",
         };
-        let mut messages = ["error_description", "message"].into_iter();
-        let message =
-            messages.find_map(|name| sanitize_provider_text(json.member_text(name)?, self));
-        let description = message.map(|message| format!(". The provider says: {message}"));
-        ProviderRequestError::Login(format!(
-            "{status}: {meaning}{}",
-            description.unwrap_or_default()
-        ))
+        let first = |names: [&str; 2]| names.into_iter().find_map(|name| json.member_text(name));
+        let code = self.note_error(
+            first(["error", "code"]),
+            first(["error_description", "message"]),
+        );
+        ProviderRequestError::Login(format!("{status}: {meaning}{code}"))
     }
 }
 
