@@ -135,6 +135,13 @@ impl SslSettings {
                 CertificateCheckLevel::Nothing
             }
         };
+        // libpq reads this file whenever it verifies the server against a file of authorities.
+        if has_file && check != CertificateCheckLevel::Nothing && own("root.crl").exists() {
+            return Err(ConnectionStringError::new(
+                "~/.postgresql/root.crl lists revoked certificates, which unstuck cannot check. \
+                 Move that file away to connect without the check",
+            ));
+        }
         let (certificate, key) = (
             file("sslcert", "postgresql.crt"),
             file("sslkey", "postgresql.key"),

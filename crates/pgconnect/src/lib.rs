@@ -81,6 +81,17 @@ impl TargetSessionAttrs {
     }
 }
 
+const SHARED_PARAMETERS: [&str; 8] = [
+    "hostaddr",
+    "sslmode",
+    "sslrootcert",
+    "sslcert",
+    "sslkey",
+    "sslnegotiation",
+    "channel_binding",
+    "target_session_attrs",
+];
+
 /// A parsed connection string: the servers, the login and the connection's settings. It never prints the password.
 #[derive(Debug, Clone)]
 pub struct PgConnectionSettings {
@@ -89,8 +100,8 @@ pub struct PgConnectionSettings {
     database: Option<String>,
     passwords: PasswordSource,
     encryption: SslSettings,
-    /// `sslmode` and `sslrootcert`, where the user has written them. Another login to these servers needs them too.
-    written_ssl: Vec<(&'static str, String)>,
+    /// The written parameters that another login needs to reach these servers as safely.
+    shared_parameters: Vec<(&'static str, String)>,
     wanted: TargetSessionAttrs,
     /// The time limit for connecting to one server.
     connect_timeout: Option<Duration>,
@@ -138,7 +149,9 @@ impl PgConnectionSettings {
                 format!("{key}={value}")
             }
         };
-        let pairs = pairs.into_iter().chain(self.written_ssl.iter().cloned());
+        let pairs = pairs
+            .into_iter()
+            .chain(self.shared_parameters.iter().cloned());
         pairs.map(pair).collect::<Vec<_>>().join(" ")
     }
 
@@ -171,7 +184,7 @@ impl PgConnectionSettings {
             database: parameters.value_of("dbname").map(str::to_owned),
             passwords: PasswordSource::new(&parameters, variable),
             encryption: SslSettings::new(&parameters, &places, variable)?,
-            written_ssl: ["sslmode", "sslrootcert"]
+            shared_parameters: SHARED_PARAMETERS
                 .into_iter()
                 .filter_map(|key| Some((key, parameters.value_of(key)?.to_owned())))
                 .collect(),

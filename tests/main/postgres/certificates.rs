@@ -155,6 +155,26 @@ fn the_owners_address_keeps_the_ssl_settings_but_no_password() {
         address(text, &[("PGSSLMODE", "verify-ca")]).connection_string_for_user("owner"),
         "host=db.example port=5432 dbname=shop user=owner sslmode=verify-ca sslrootcert=/etc/ca.pem"
     );
+    let text = "host=db.example hostaddr=192.0.2.7 user=ops channel_binding=require sslmode=require sslcert=ops.crt";
+    assert_eq!(
+        address(text, &[]).connection_string_for_user("owner"),
+        "host=db.example port=5432 dbname=ops user=owner hostaddr=192.0.2.7 sslmode=require sslcert=ops.crt \
+         channel_binding=require"
+    );
+}
+
+#[test]
+fn a_list_of_revoked_certificates_is_not_ignored() {
+    let place = Place::new().with(
+        "UNSTUCK_DATABASE_URL",
+        "host=127.0.0.1 port=1 sslmode=verify-ca",
+    );
+    std::fs::create_dir(place.path().join(".postgresql")).unwrap();
+    let place = place
+        .file(".postgresql/root.crt", "")
+        .file(".postgresql/root.crl", "");
+    let said = printed(&place, &["check"]);
+    assert!(said.contains("root.crl"), "{said}");
 }
 
 /// Runs a command, and returns all that it printed as one line.
