@@ -300,7 +300,24 @@ async fn row_writes_and_commands_need_an_approver_before_a_late_retry_unless_the
         shop.stripe.change("evt_a", &json!({"pending_webhooks": 0}));
         let step = &shop.json(&["resume", "--all"])["steps"][0];
         assert_eq!(step["needs_approval"], false, "{finish}: {step}");
+
+        // The delivery of a thin event cannot be seen, so it may still be on its way.
+        shop.stripe.add(json!({
+            "id": "ed_thin", "created": 1, "status": "enabled", "event_payload": "thin", "enabled_events": ["v1.payment_intent.succeeded"],
+        }));
+        let step = &shop.json(&["resume", "--all"])["steps"][0];
+        assert_eq!(step["needs_approval"], warns, "{finish}: {step}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_failing_endpoint_of_an_app_is_no_reason_to_run_the_handler_again() {
+    let shop = WebhookShop::open(RESEND).await;
+    shop.sell("a", 4 * DAY, Row::Pending).await;
+    for event in ["evt_old1", "evt_old2", "evt_old3"] {
+        shop.stripe.change(event, &json!({"pending_webhooks": 1}));
+    }
+    assert_step(&shop, "a", "refuse", "--step resend");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -103,7 +103,7 @@ impl FinishViaAppInstruction {
         };
         if let Some(endpoint) = detail.resends_to() {
             let mut resend = ResendCommand::for_charge(endpoint, charge)?;
-            let is_delivered = !charge.details.event.as_ref()?.is_undelivered();
+            let is_delivered = !charge.details.event.as_ref()?.is_missed_by_application();
             if is_delivered
                 && application.second_delivery == SecondDelivery::MayRepeatWork
                 && requested == Some(NamedStep::Resend)

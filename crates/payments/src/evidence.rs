@@ -33,8 +33,8 @@ pub use details::{
     RefundVisibility, RepeatedPurchase, RowStoringChargeId,
 };
 pub use events::{
-    ChargeEvents, Delivery, EndpointState, EventSearch, ResendRoute, STRIPE_KEEPS_EVENTS_FOR,
-    STRIPE_RETRIES_FOR, WebhookEndpoint, WebhookEvent, format_retry_end,
+    ChargeEvents, Delivery, DeliveryDoubt, EndpointState, EventSearch, ResendRoute,
+    STRIPE_KEEPS_EVENTS_FOR, STRIPE_RETRIES_FOR, WebhookEndpoint, WebhookEvent, format_retry_end,
 };
 pub use proof::AbsenceProofSource;
 pub use proof::{AbsenceProof, OrderChargeSearchCoverage, OrderTimeSpan};

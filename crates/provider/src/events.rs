@@ -17,9 +17,9 @@ use crate::http::HttpProvider;
 use crate::json::{Json, JsonPointer};
 use crate::response::answer::classify_response;
 use crate::transport::breaker::Unanswered;
-use crate::transport::get_only::{LookupRequestKind, PacedRequest, ProviderHttpResponse, WhenBusy};
+use crate::transport::get_only::{PacedRequest, ProviderHttpResponse};
 
-pub(crate) use endpoints::STRIPE_ENDPOINTS_PATH;
+pub(crate) use endpoints::{STRIPE_DESTINATIONS_PATH, STRIPE_ENDPOINTS_PATH};
 pub use search::{EventQuery, EventsWanted};
 
 /// The number of pages that are read of one list of events. What lies beyond them is not known.
@@ -87,12 +87,8 @@ impl HttpProvider {
     ) -> Result<ProviderHttpResponse, Unanswered> {
         let header = self.declared.account_header.as_ref();
         let request = PacedRequest {
-            call: LookupRequestKind::Get,
-            target,
             account: header.zip(account.map(ProviderAccount::as_str)),
-            headers: None,
-            consistency: None,
-            when_busy: WhenBusy::Retry,
+            ..PacedRequest::for_list(target)
         };
         self.client.send(request).await
     }

@@ -44,6 +44,7 @@ pub struct HttpProvider {
     pub(super) key_mode: Option<LiveOrTestMode>,
     fingerprint: String,
     pub(super) request_keys: RequestKeyCache,
+    pub(super) thin_events: tokio::sync::OnceCell<Option<bool>>,
     pub(super) client: ReadOnlyHttpClient,
     limits: ProviderRequestLimits,
 }
@@ -111,6 +112,7 @@ impl HttpProvider {
             key_mode,
             fingerprint,
             request_keys: RequestKeyCache::default(),
+            thin_events: tokio::sync::OnceCell::new(),
             client,
             limits,
         })

@@ -52,6 +52,7 @@ impl Adapter {
                 crate::accounts::STRIPE_ACCOUNTS_PATH,
                 crate::accounts::STRIPE_FEES_PATH,
                 crate::events::STRIPE_ENDPOINTS_PATH,
+                crate::events::STRIPE_DESTINATIONS_PATH,
                 crate::customer::STRIPE_CUSTOMER_SEARCH_PATH,
                 crate::customer::STRIPE_CUSTOMER_LIST_PATH,
                 crate::customer::STRIPE_SESSION_LIST_PATH,

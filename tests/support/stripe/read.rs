@@ -9,7 +9,7 @@ use super::{Fault, error, not_found, seconds_ago};
 use crate::support::http::{Parameters, Request, Response};
 
 /// The path of each kind of object, and the prefix of its ids.
-const RESOURCES: [(&str, &str); 12] = [
+const RESOURCES: [(&str, &str); 13] = [
     ("/v1/accounts", "acct_"),
     ("/v1/application_fees", "fee_"),
     ("/v1/charges", "ch_"),
@@ -22,6 +22,7 @@ const RESOURCES: [(&str, &str); 12] = [
     ("/v1/payouts", "po_"),
     ("/v1/refunds", "re_"),
     ("/v1/webhook_endpoints", "we_"),
+    ("/v2/core/event_destinations", "ed_"),
 ];
 
 pub fn respond(account: &Account, request: &Request) -> Response {

@@ -6,12 +6,14 @@ use std::collections::BTreeSet;
 
 use crate::service_store::ServiceStore;
 use payments::application::RecordedPaidState;
-use payments::evidence::{EndpointState, Evidence, LookupOutcome, WebhookEndpoint};
+use payments::evidence::{
+    ChargeEvents, DeliveryDoubt, EndpointState, Evidence, LookupOutcome, WebhookEndpoint,
+};
 use payments::finding::FindingAcknowledgementKey;
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
 use payments::terms::{MappingTerms, ResumeExecutor, SecondDelivery};
-use payments::time::Instant;
+use payments::time::{Instant, Seconds};
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
 
@@ -69,14 +71,49 @@ pub async fn add_events(
             }
         }
     }
-    for (slot, found) in slots
-        .into_iter()
-        .zip(provider.find_events(&asked, query).await)
-    {
-        if query.wanted != EventsWanted::Undelivered || found.is_undelivered() {
+    let all = provider.find_events(&asked, query).await;
+    let doubt = match query.wanted {
+        EventsWanted::Undelivered if provider.sends_thin_events().await => {
+            Some(DeliveryDoubt::ThinEvents)
+        }
+        EventsWanted::Any
+            if query.endpoint.is_some()
+                && all.iter().any(ChargeEvents::is_undelivered)
+                && Box::pin(are_recorded_undelivered(store, provider, query)).await =>
+        {
+            Some(DeliveryDoubt::OtherEndpoint)
+        }
+        EventsWanted::Undelivered | EventsWanted::Any | EventsWanted::All => None,
+    };
+    for (slot, found) in slots.into_iter().zip(all) {
+        let found = ChargeEvents { doubt, ..found };
+        if query.wanted != EventsWanted::Undelivered || found.may_still_be_delivered() {
             *slot = Some(found);
         }
     }
+}
+
+/// Whether the newest payments that the application has recorded all have an undelivered event too. Stripe counts the
+/// endpoints of platforms and apps with the account's own.
+async fn are_recorded_undelivered(
+    store: &ServiceStore,
+    provider: &HttpProvider,
+    query: EventQuery<'_>,
+) -> bool {
+    let rows = store.paid_payments_for_calibration(provider.name(), Seconds(0));
+    let mut recorded = Vec::new();
+    for row in rows.await.unwrap_or_default() {
+        if let Some(id) = &row.provider_ref
+            && let Ok(Some(found)) = provider.inspect_charge(id, row.account.as_ref()).await
+        {
+            let (charge, account) = (found.charge, row.account);
+            recorded.push(AccountCharge { charge, account });
+        }
+    }
+    let wanted = EventsWanted::Undelivered;
+    let query = EventQuery { wanted, ..query };
+    let all = provider.find_events(&recorded, query).await;
+    !all.is_empty() && all.iter().all(ChargeEvents::is_undelivered)
 }
 
 pub(super) fn may_be_finished(detail: &RecordDetail) -> bool {

@@ -45,6 +45,18 @@ pub struct ChargeEvents {
     /// It is read only for `[finish] resend`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub route: Option<ResendRoute>,
+    /// What keeps the state of these events from showing whether the application has got them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<DeliveryDoubt>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DeliveryDoubt {
+    /// The events of recorded payments are undelivered too, so the endpoint that fails may be a platform's or an app's.
+    OtherEndpoint,
+    /// A destination takes thin events, whose deliveries Stripe does not show.
+    ThinEvents,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +94,7 @@ impl ChargeEvents {
             how: None,
             events: Vec::new(),
             route: None,
+            doubt: None,
         }
     }
 
@@ -96,6 +109,14 @@ impl ChargeEvents {
         self.events
             .iter()
             .any(|event| event.delivery == Delivery::Undelivered)
+    }
+
+    pub fn is_missed_by_application(&self) -> bool {
+        self.is_undelivered() && self.doubt != Some(DeliveryDoubt::OtherEndpoint)
+    }
+
+    pub fn may_still_be_delivered(&self) -> bool {
+        self.is_undelivered() || self.doubt == Some(DeliveryDoubt::ThinEvents)
     }
 
     /// Returns the ids of the events to send again. Without a known endpoint, delivered events may be of types that the
@@ -127,6 +148,11 @@ impl ChargeEvents {
 
     /// Returns a sentence about Stripe's own retry, if one can still come.
     pub fn describe_late_retry(&self, now: Instant) -> Option<String> {
+        if !self.is_undelivered() && self.doubt == Some(DeliveryDoubt::ThinEvents) {
+            return Some(
+                "Stripe does not show whether its thin event is still on its way.".to_owned(),
+            );
+        }
         let until = format_retry_end(self.may_arrive_until(now)?);
         let ids = self.undelivered_ids().join(" and ");
         Some(format!(

@@ -181,10 +181,10 @@ impl Facts<'_> {
                 format!("{LEFT_AFTER_RESEND} {CHECK_THE_HANDLER}"),
             ));
         }
-        if !found.is_undelivered() && self.requested != Some(NamedStep::Resend) {
+        if !found.is_missed_by_application() && self.requested != Some(NamedStep::Resend) {
             return Some(refuse(
                 format!(
-                    "Stripe shows no failed delivery of {events}, so the handler may have done part of its work."
+                    "Stripe shows no failed delivery of {events} to your endpoint, so the handler may have done part of its work."
                 ),
                 format!("{CHECK_THE_HANDLER} If the handler did nothing, plan with --step resend."),
             ));

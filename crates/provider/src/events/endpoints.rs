@@ -2,12 +2,21 @@
 
 use payments::evidence::{EndpointState, WebhookEndpoint};
 use reqwest::Url;
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use super::ListNotRead;
 use crate::http::HttpProvider;
 use crate::json::{Json, JsonPointer};
+use crate::response::page::json_list_at;
+use crate::transport::get_only::PacedRequest;
+use crate::transport::reply::parse_json_body;
 
 pub const STRIPE_ENDPOINTS_PATH: &str = "/v1/webhook_endpoints?limit=100";
+
+pub const STRIPE_DESTINATIONS_PATH: &str = "/v2/core/event_destinations?limit=100";
+
+/// The adapter's own version of the API is older than that list.
+const VERSION_WITH_DESTINATIONS: HeaderValue = HeaderValue::from_static("2024-12-18.acacia");
 
 impl HttpProvider {
     /// Lists the account's endpoints. `only_type` replaces the adapter's types of success events.
@@ -25,6 +34,30 @@ impl HttpProvider {
         })
         .await?;
         Ok(endpoints)
+    }
+
+    /// Whether an enabled destination is known to take a success as a thin event. Stripe is asked once.
+    pub async fn sends_thin_events(&self) -> bool {
+        let (Some(settings), true) = (&self.declared.events, self.is_stripe()) else {
+            return false;
+        };
+        let ask = async || {
+            let name = HeaderName::from_static("stripe-version");
+            let version = HeaderMap::from_iter([(name, VERSION_WITH_DESTINATIONS)]);
+            let request = PacedRequest {
+                headers: Some(&version),
+                ..PacedRequest::for_list(STRIPE_DESTINATIONS_PATH)
+            };
+            let page = parse_json_body(&self.client.send(request).await.ok()?).ok()?;
+            let mut types = settings.success_types(None);
+            types.iter_mut().for_each(|kind| kind.insert_str(0, "v1."));
+            let all = json_list_at(&page, &settings.items).ok()?.iter();
+            let mut thin = all
+                .filter(|item| item.member_text("event_payload") == Some("thin"))
+                .filter_map(|item| parse_endpoint(item, &types));
+            Some(thin.any(|one| one.is_enabled && !one.success_types.is_empty()))
+        };
+        *self.thin_events.get_or_init(ask).await == Some(true)
     }
 
     /// Returns the endpoint with this id if it can be sent a success event, and otherwise the state that prevents it.

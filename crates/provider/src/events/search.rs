@@ -255,6 +255,7 @@ impl<'a> Sought<'a> {
             how: settings.resend.clone(),
             events,
             route: None,
+            doubt: None,
         }
     }
 }

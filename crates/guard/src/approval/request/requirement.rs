@@ -208,7 +208,7 @@ fn awaits_first_delivery(charge: &ObservedCharge, record: &RecordWithHistory) ->
     }
     let events = charge.details.event.as_ref();
     let facts = record.detail.rows.plan_facts.as_ref();
-    events.is_some_and(ChargeEvents::is_undelivered)
+    events.is_some_and(ChargeEvents::may_still_be_delivered)
         || facts.is_some_and(|facts| facts.webhook_warning(charge).is_some())
 }
 

@@ -40,6 +40,19 @@ pub struct PacedRequest<'a> {
     pub when_busy: WhenBusy,
 }
 
+impl<'a> PacedRequest<'a> {
+    pub fn for_list(target: &'a str) -> Self {
+        Self {
+            call: LookupRequestKind::Get,
+            target,
+            account: None,
+            headers: None,
+            consistency: None,
+            when_busy: WhenBusy::Retry,
+        }
+    }
+}
+
 impl ReadOnlyHttpClient {
     pub fn outage(&self) -> Option<Outage> {
         self.breaker
