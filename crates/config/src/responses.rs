@@ -140,7 +140,11 @@ impl ResponsesSection {
                  one whole segment. Each path includes the paths below it",
             );
         }
-        if self.fields.values().any(String::is_empty) {
+        if self
+            .fields
+            .values()
+            .any(|names| names.0.is_empty() || names.0.iter().any(String::is_empty))
+        {
             at.key("fields")
                 .report("each value must be a field's name, such as \"res.statusCode\"");
         }

@@ -14,6 +14,7 @@ use payments::time::{self, Instant, Seconds};
 
 use crate::clients::RefusalTally;
 use crate::filter::LoggedRequestFilter;
+use crate::line::AccessLogField;
 use crate::line::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
 use crate::split::RawLine;
 use crate::{HttpResponseCounts, MISSING_VALUE_PLACEHOLDER, RESPONSE_COUNT_WINDOW};
@@ -22,6 +23,9 @@ use monitor::snapshot::REJECTED_CLIENTS_WINDOW;
 /// After this many unparsable log lines in a row, a time window without responses counts as an error and not as a lack
 /// of traffic.
 const MAX_CONSECUTIVE_UNPARSED_LINES: u64 = 20;
+
+/// Fewer refusals than this raise no alarm anyway.
+const MIN_UNREAD_REFUSALS: u64 = 10;
 
 /// A log that had lines in this many minutes in a row does not fall silent for lack of traffic.
 const BUSY_MINUTES: u64 = 8;
@@ -71,12 +75,31 @@ pub enum UnusableLogError {
         time::format_duration_for_prose(*.0)
     )]
     Late(Seconds),
+    #[error(
+        "has {0} lines with 409 or 422 in a field that is not read. Name each field that holds a response's status in \
+         [responses.fields], as in status = [\"res.statusCode\", \"err.statusCode\"]"
+    )]
+    UnreadRefusals(u64),
 }
 
 #[derive(Debug, Default)]
 struct LineStatistics {
     counts: LogLineCounts,
     faults: BTreeMap<LogLineError, u64>,
+    /// The number of lines that are no response, and have 409 or 422 in a field that may be a status.
+    unread_refusals: u64,
+}
+
+fn names_refusal(line: &str) -> bool {
+    let mut found = line.match_indices("409").chain(line.match_indices("422"));
+    found.any(|(at, number)| {
+        let (before, rest) = line.split_at(at);
+        let name = before.trim_end_matches(['"', ':', '=', ' ']).to_lowercase();
+        let is_whole = !rest
+            .trim_start_matches(number)
+            .starts_with(char::is_alphanumeric);
+        is_whole && (name.ends_with("status") || name.ends_with("code"))
+    })
 }
 
 impl LineStatistics {
@@ -85,6 +108,7 @@ impl LineStatistics {
         self.counts.filtered += more.counts.filtered;
         self.counts.other += more.counts.other;
         self.counts.unparsed += more.counts.unparsed;
+        self.unread_refusals += more.unread_refusals;
         for (fault, count) in &more.faults {
             *self.faults.entry(*fault).or_default() += count;
         }
@@ -128,7 +152,19 @@ impl LogResponseCounter {
     /// Counts one line, and returns its time if it is a response.
     pub fn count_line(&mut self, line: RawLine<'_>, now: Instant) -> Option<Instant> {
         self.lines_read += 1;
-        let fault = match self.options.parser.parse(line, now) {
+        let parsed = self.options.parser.parse(line, now);
+        if let (Ok(ParsedLogLine::Request | ParsedLogLine::Message), RawLine::Whole(bytes)) =
+            (&parsed, line)
+            && !self
+                .options
+                .parser
+                .fields
+                .contains_key(&AccessLogField::Status)
+            && names_refusal(&String::from_utf8_lossy(bytes))
+        {
+            self.undated.unread_refusals += 1;
+        }
+        let fault = match parsed {
             Ok(ParsedLogLine::Response(response)) => match self.options.filter.accepts(&response) {
                 Ok(is_accepted) => {
                     self.add_response(response.at, is_accepted.then_some(&response), now);
@@ -297,6 +333,15 @@ impl LogResponseCounter {
                 },
             });
         };
+        let refusals: u64 = self
+            .seconds
+            .values()
+            .map(|counts| counts.conflict + counts.mismatch)
+            .sum();
+        // An application may log an error of its own beside each response.
+        if lines.unread_refusals >= MIN_UNREAD_REFUSALS + 2 * refusals {
+            return Err(UnusableLogError::UnreadRefusals(lines.unread_refusals));
+        }
         let silence = time::age(newest, now);
         match self.unreadable {
             Some((lines, fault))

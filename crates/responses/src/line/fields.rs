@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use payments::setting::OneOrMore;
 use payments::time::Instant;
 
 use super::{AccessLogParser, LogLineError, LoggedHttpResponse, ParsedLogLine};
@@ -15,7 +16,7 @@ use super::{parse_http_status, request_path, split_request_line, time, truncate_
 pub enum AccessLogField {
     /// The field with the time of the response.
     Time,
-    /// The field with the HTTP status.
+    /// The field with the HTTP status. Write a list if errors have it in another field.
     Status,
     /// The field with the HTTP method.
     Method,
@@ -30,7 +31,7 @@ pub enum AccessLogField {
 }
 
 /// The log field names that the configuration sets. Every other field is looked for under its common names.
-pub type ConfiguredLogFieldNames = BTreeMap<AccessLogField, String>;
+pub type ConfiguredLogFieldNames = BTreeMap<AccessLogField, OneOrMore<String>>;
 
 impl AccessLogField {
     /// Returns the names under which logs commonly write this field. They are tried in this order, and case does not
@@ -184,9 +185,10 @@ fn log_field_values<'r>(
     field: AccessLogField,
     configured: &'r ConfiguredLogFieldNames,
 ) -> impl Iterator<Item = Cow<'r, str>> {
-    let own = configured.get(&field).map(String::as_str);
+    let own = configured.get(&field);
     let common = field.common_names().iter().copied();
     own.into_iter()
+        .flat_map(|names| names.0.iter().map(String::as_str))
         .chain(common.filter(move |_| own.is_none()))
         .filter_map(|name| record.get(name))
         .filter(|value| !value.is_empty() && value != "-")

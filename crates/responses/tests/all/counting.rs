@@ -195,3 +195,23 @@ fn a_reused_key_stays_listed_among_many_clients_that_get_more_409s() {
     assert_eq!((rows[0].name(), rows[0].conflicts), (None, 61 * 6));
     assert!(rows.last().unwrap().has_reused_key());
 }
+
+#[test]
+fn refusals_in_a_field_that_is_not_read_make_the_rates_not_known_until_it_is_named() {
+    let at = now().to_rfc3339();
+    let paid = format!("{{\"time\":\"{at}\",\"res\":{{\"statusCode\":201}}}}\n");
+    let refused = format!("{{\"time\":\"{at}\",\"err\":{{\"statusCode\":409}}}}\n");
+    let slow = format!("{{\"time\":\"{at}\",\"msg\":\"slow query\",\"took\":409}}\n");
+    assert!(count(&(paid.clone() + &slow.repeat(30))).is_ok());
+    let log = paid + &refused.repeat(30);
+    assert_eq!(
+        count(&log).err(),
+        Some(UnusableLogError::UnreadRefusals(30))
+    );
+
+    let mut options = LogOptions::default();
+    let names = ["res.statusCode", "err.statusCode"].map(str::to_owned);
+    let names = payments::setting::OneOrMore(names.into());
+    options.parser.fields = [(responses::line::AccessLogField::Status, names)].into();
+    assert_eq!(recent(&count_with(options, &log).unwrap()), (31, 30, 0));
+}

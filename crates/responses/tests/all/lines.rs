@@ -88,7 +88,11 @@ fn key_scope_and_replay_are_found_in_headers() {
 #[test]
 fn a_configured_name_replaces_the_common_ones() {
     let parser = AccessLogParser {
-        fields: [(AccessLogField::Status, "out.code".to_owned())].into(),
+        fields: [(
+            AccessLogField::Status,
+            payments::setting::OneOrMore(vec!["out.code".to_owned()]),
+        )]
+        .into(),
         ..AccessLogParser::default()
     };
     let both = r#"{"time":1772442011,"status":200,"out":{"code":422}}"#;
