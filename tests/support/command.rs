@@ -75,7 +75,49 @@ impl Place {
     }
 
     pub fn run(&self, words: &[&str]) -> Ran {
+        if words.starts_with(&["init", "--yes"])
+            && super::team::setting("UNSTUCK_COMPARE_INIT", 0) > 0
+        {
+            self.assert_enter_maps_like_yes();
+        }
         Ran::from(self.command(words).output().unwrap())
+    }
+
+    /// Asserts that Enter at every question of `init` gives the mapping of `--yes`. Both run on copies of this place.
+    pub fn assert_enter_maps_like_yes(&self) {
+        let mapping = |words: &[&str]| {
+            let copy = Self {
+                variables: self.variables.clone(),
+                ..Self::new()
+            }
+            .file("answers", &"\n".repeat(200));
+            for file in std::fs::read_dir(self.path())
+                .unwrap()
+                .map(|entry| entry.unwrap().path())
+            {
+                if file.is_file() {
+                    std::fs::copy(&file, copy.path().join(file.file_name().unwrap())).unwrap();
+                }
+            }
+            let answers = std::fs::File::open(copy.path().join("answers")).unwrap();
+            copy.command(words).stdin(answers).output().unwrap();
+            let text =
+                std::fs::read_to_string(copy.path().join("unstuck.toml")).unwrap_or_default();
+            let mut file: toml::Table = text.parse().unwrap();
+            let schemas = file.get_mut("schemas").and_then(toml::Value::as_table_mut);
+            for (_, schema) in schemas.into_iter().flatten() {
+                let schema = schema.as_table_mut().unwrap();
+                schema.retain(|key, _| key != "not_confirmed" && key != "finish");
+            }
+            // An answer that is the default is written, so that the question does not return.
+            let text = file.to_string().replace("confirms = \"customer\"\n", "");
+            text.replace("connected_accounts = \"listed\"\n", "")
+        };
+        let (yes, enter) = (mapping(&["init", "--yes"]), mapping(&["init"]));
+        assert!(
+            enter == yes || enter == mapping(&["init", "--yes", "--finish"]),
+            "--yes:\n{yes}\nEnter:\n{enter}"
+        );
     }
 }
 

@@ -263,9 +263,7 @@ impl DiscoveredDatabase {
             return self.answer_order_reference(chosen.link.clone());
         }
         self.declined.insert("orders.from".to_owned());
-        if self.related.order.take().is_some() {
-            self.declined.insert("payments.order_id".to_owned());
-        }
+        self.related.order = None;
     }
 
     fn answer_order_reference(&mut self, link: CatalogueForeignKey) {

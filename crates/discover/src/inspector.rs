@@ -223,7 +223,7 @@ impl<'s> DatabaseInspector<'s> {
         let counts = reader
             .infer(|sample| orders::count_paid(sample, payments))
             .await;
-        found.orders = counts.apply(&mut payments.mapping);
+        found.orders = counts.apply(&payments.table, &mut payments.mapping);
         payments.accept([], answers);
         found.related.order = reader
             .infer(|sample| orders::describe(sample, payments, answers))

@@ -125,6 +125,20 @@ pub fn set_last_send_after(config: &str, period: &str) -> Result<String, String>
     Ok(document.to_string())
 }
 
+/// Adds [`payments::policy::ChargeFilter::WITHOUT_RENEWALS`] to `[policy]`.
+pub fn leave_out_renewals(config: &str) -> Result<String, String> {
+    let mut document = parse(config)?;
+    let policy = get_or_create_section(&mut document, "policy")?;
+    let except = policy
+        .entry("compare_except")
+        .or_insert(value(InlineTable::new()));
+    let except = except
+        .as_table_like_mut()
+        .ok_or("compare_except must be a table")?;
+    except.insert("renewal", value("true"));
+    Ok(document.to_string())
+}
+
 /// Sets the limit of a currency in `[policy.approval]`.
 pub fn set_approval_limit(config: &str, limit: &payments::money::Money) -> Result<String, String> {
     let mut document = parse(config)?;

@@ -119,6 +119,7 @@ pub const POINTS_FINISHED: Names = Names("finished done completed");
 // Statuses.
 /// Money is held. Some services call a captured payment so too.
 pub const HELD: Names = Names("authorized authorised");
+pub const UNCAPTURED: Names = Names("authorized authorised requires_capture capturing");
 pub const UNPAID_ORDER: Names = Names(
     "pending unpaid cart draft awaiting_payment pending_payment payment_pending arranging_payment",
 );

@@ -7,7 +7,7 @@ mod editor;
 
 use std::collections::BTreeSet;
 
-use discover::{Basis, OfferedRole};
+use discover::OfferedRole;
 use document::Document;
 use mapping::Relation;
 use monitor::store_error::StoreError;
@@ -26,6 +26,9 @@ pub use dialogs::Dialog;
 
 const ARE_THEY_REAL: &str = "Are all those older problems real? With yes they raise alarms, and with no you correct the \
     mapping. Until then it is undecided: check is NOT KNOWN, and resuming stays off.";
+
+const NO_ROWS_FOR_RENEWALS: &str = "No renewal of a subscription has a payment row. Is that intended, so that check may \
+    leave renewals out?";
 
 const PROMPT: &str = "A number changes that line, e opens the file, and Enter accepts it.";
 const ACCEPT: &str = "Enter";
@@ -115,6 +118,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
             let is_unchanged = result.is_ok() && self.is_unchanged_since(&before);
             if is_unchanged && matches!(reply, Reply::Accept) {
                 if self.accept(&shown, answers, out) {
+                    self.ask_how_often_paid(answers, out)?;
                     break;
                 }
                 continue;
@@ -139,8 +143,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
         Ok(Some(check))
     }
 
-    /// Asks once about each status without a state, what marks a payment as paid if nothing does, and the tables that
-    /// are undecided.
+    /// Asks once about each thing that neither the rows nor the charges show. Enter decides none of them.
     async fn ask_what_is_open(
         &mut self,
         shown: &Comparison,
@@ -172,7 +175,31 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
                 Box::pin(dialog.settle_open_tables(relation)).await?;
             }
         }
+        if self.draft.found.orders.several > 0 {
+            self.ask_how_often_paid(answers, out)?;
+        }
+        if shown.check.has_unrecorded_renewals
+            && self.asked.insert("renewals".to_owned())
+            && answers.agrees(NO_ROWS_FOR_RENEWALS, out)
+        {
+            self.draft.base = discover::write::leave_out_renewals(&self.draft.base)
+                .map_err(|why| self.draft.setup.config_left_unchanged_failure(&why))?;
+        }
         Ok(())
+    }
+
+    fn ask_how_often_paid(
+        &mut self,
+        answers: &mut PromptInputReader<'_>,
+        out: &mut Out<'_>,
+    ) -> Result<(), Failure> {
+        if self.search.has_earlier_mapping()
+            || self.draft.role(Relation::Payments, "order_paid").is_some()
+            || !self.asked.insert("order_paid".to_owned())
+        {
+            return Ok(());
+        }
+        self.dialog(None, answers, out).ask_how_often_paid()
     }
 
     /// Returns whether the review ends. Enter confirms the guesses only of a mapping that explains the history.
@@ -189,7 +216,7 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
                 None => return true,
             }
         }
-        self.accept_guesses();
+        self.draft.found.accept_guesses();
         true
     }
 
@@ -306,21 +333,6 @@ impl<'r, 's, 'd> Review<'r, 's, 'd> {
             Some(_) => "The mapping is unchanged. Type e to go on with your text.",
             None => "The mapping is unchanged.",
         });
-    }
-
-    /// A person has seen these guesses beside their evidence.
-    fn accept_guesses(&mut self) {
-        let found = &mut self.draft.found;
-        found.confirm_names();
-        let proposal = &mut found.proposal;
-        if let Some(payments) = &mut proposal.payments {
-            payments.basis = Basis::Answered;
-        }
-        if proposal.idempotency_table_if_separate().is_some()
-            && let Some(records) = &mut proposal.records
-        {
-            records.basis = Basis::Answered;
-        }
     }
 }
 

@@ -100,6 +100,8 @@ pub struct FirstCheck {
     line: String,
     #[serde(skip)]
     pub has_unrecorded_charges: bool,
+    #[serde(skip)]
+    pub has_unrecorded_renewals: bool,
     /// The payments and records that raise an alarm by being open, each with its beginning.
     #[serde(skip)]
     overdue: Vec<(String, Instant)>,
@@ -114,6 +116,7 @@ impl FirstCheck {
             level: Level::NotKnown,
             line: result.line,
             has_unrecorded_charges: false,
+            has_unrecorded_renewals: false,
             overdue: Vec::new(),
             rules: Vec::new(),
         };
@@ -125,6 +128,7 @@ impl FirstCheck {
         first.has_unrecorded_charges = snapshot
             .open_findings()
             .any(|finding| finding.kind == FindingKind::NotRecorded);
+        first.has_unrecorded_renewals = snapshot.open_findings().any(|finding| finding.is_renewal);
         for alarm in &assessment.alarms {
             let list = match alarm.signal {
                 Some(Signal::Stuck) => snapshot.stuck.value(),
@@ -163,9 +167,14 @@ pub async fn compare(
     let mut rules = audited.clone().unwrap_or_else(|| check.rules.clone());
     rules.retain(|report| {
         let rule = &report.rule;
-        // The charges decide about a rule on money, so its violations are among the disagreements.
+        // The charges decide about a rule on money, so its violations count only if `check` upholds some.
         let is_decided = !sample.providers.is_empty() && MoneyRule::with_id(&rule.id).is_some();
-        !is_decided && rule.severity == Severity::Critical
+        let mut upheld = check
+            .rules
+            .iter()
+            .filter(|own| !own.violations().is_empty());
+        (!is_decided || upheld.any(|own| own.rule.id == rule.id))
+            && rule.severity == Severity::Critical
     });
     let old_problems = old_problems(&sampled, &rules, &check);
     if mapping.is_undecided_as_whole() {

@@ -33,11 +33,11 @@ fn write_log(shop: &Shop) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_dashboard_needs_three_answers_and_none_is_about_writing() {
+async fn the_dashboard_needs_four_answers_and_none_is_about_writing() {
     let shop = Shop::start(ORDERS).await;
-    let ran = accept_and_answer(&shop.place, &["", "no", "unused"]);
+    let ran = accept_and_answer(&shop.place, &["", "", "no", "unused"]);
     let prompts = ran.output.lines().filter(|line| line.ends_with(']'));
-    assert_eq!((ran.code, prompts.count()), (0, 3), "{ran:?}");
+    assert_eq!((ran.code, prompts.count()), (0, 4), "{ran:?}");
     assert!(ran.output.contains("Set up resuming now?"), "{ran:?}");
     for (feature, expected) in [
         (
@@ -125,6 +125,8 @@ async fn the_console_offers_init_on_a_database_that_it_does_not_know() {
     terminal.raw(b"\r");
     terminal.wait_for("older problems real");
     terminal.raw(b"yes\r");
+    terminal.wait_for("How often should");
+    terminal.raw(b"\r");
     terminal.wait_for("409 and 422");
     terminal.raw(b"\r");
     terminal.wait_for(r"Open the console now\? \[yes\]");

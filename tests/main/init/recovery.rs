@@ -3,7 +3,6 @@
 use std::io::Write as _;
 use std::process::Stdio;
 
-use super::conversation::set_up_resuming;
 use super::finds;
 use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
@@ -148,7 +147,7 @@ async fn a_payment_that_is_written_last_is_linked_through_the_response() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
     let (_database, place) = unmapped_shop(TOP_UPS).await;
-    assert_has_lines(&init(&place), "order_paid = \"once\"");
+    assert!(!init(&place).contains("order_paid"));
     let check = place.run(&["check", "--audit", "--format", "prometheus"]);
     assert_has_lines(&check.output, "unstuck_rule_broken{rule=\"I1\"} 1");
 }
@@ -166,13 +165,14 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
         .file("unstuck.toml", &section);
     let answers = [
         ("How often should", "several"),
+        ("Set up resuming now?", "yes"),
         ("take a record over", "90"),
         ("with its unit", "90s"),
         ("provider timeout", "no"),
         ("Which idempotency key", "{charge}"),
         ("Write a form", "top:{key}"),
     ];
-    let ran = set_up_resuming(&place, &answers);
+    let ran = super::conversation::converse(&place, &answers);
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&place);
     assert_has_lines(

@@ -290,3 +290,65 @@ async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
     let checked = place.run(&["check", "--audit"]);
     assert_eq!(checked.code, 0, "{checked:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn enter_keeps_the_providers_name_as_yes_writes_it() {
+    for gateway in ["'STRIPE'", "CASE state WHEN 'paid' THEN 'stripe' END"] {
+        let (_database, place) = unmapped_shop(&format!(
+            "{THEATRE}; ALTER TABLE booking_payments ALTER gateway DROP NOT NULL; UPDATE booking_payments SET gateway = {gateway} WHERE id <> 7"
+        ))
+        .await;
+        let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
+        with_provider(place, &stripe).assert_enter_maps_like_yes();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_constraint_or_an_answer_says_that_an_order_is_paid_once() {
+    const ONCE: &str = "order_paid = \"once\"";
+    for (index, is_proven) in [
+        ("", false),
+        ("WHERE state = 'pending'", false),
+        ("WHERE state = 'paid'", true),
+    ] {
+        let unique = if index.is_empty() { "" } else { "UNIQUE" };
+        let tables =
+            format!("{THEATRE}; CREATE {unique} INDEX ON booking_payments (booking_id) {index}");
+        let (_database, place) = unmapped_shop(&tables).await;
+        assert_eq!(init(&place).contains(ONCE), is_proven, "{index}");
+    }
+    let (_database, place) = unmapped_shop(THEATRE).await;
+    super::conversation::converse(&place, &[("How often should an order be paid?", "once")]);
+    assert_has_lines(&configuration(&place), ONCE);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_key_of_two_columns_identifies_a_payment() {
+    let (_database, place) = unmapped_shop(
+        "CREATE TABLE payments (invoice_no int, attempt int, amount int, status text, created_at timestamptz, PRIMARY KEY (invoice_no, attempt));
+         INSERT INTO payments SELECT g, 1, 500, 'paid', now() FROM generate_series(1, 9) g",
+    )
+    .await;
+    assert!(init(&place).contains("concat_ws(':', invoice_no, attempt)"));
+    assert_eq!(place.run(&["check"]).code, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_status_whose_charges_are_only_held_is_left_to_a_person() {
+    let tables =
+        format!("{THEATRE}; UPDATE booking_payments SET state = 'processing' WHERE id IN (5, 6)");
+    let (_database, place) = unmapped_shop(&tables).await;
+    let stripe = Stripe::start().await;
+    for number in 1..=6 {
+        let status = if number < 5 {
+            "succeeded"
+        } else {
+            "requires_capture"
+        };
+        stripe.add(intent(&format!("T{number}"), (10 + number) * 100, status));
+    }
+    assert_has_lines(
+        &init(&with_provider(place, &stripe)),
+        "not_named = [\"processing\"]",
+    );
+}

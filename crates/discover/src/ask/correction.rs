@@ -114,22 +114,28 @@ impl DiscoveredDatabase {
         }
     }
 
-    /// Takes the conventional names of a draft that a person has accepted as their answers.
-    pub fn confirm_names(&mut self) {
-        let orders = self
-            .related
-            .order
-            .iter_mut()
-            .map(|order| &mut order.mapping);
+    /// Takes the guesses that a person has accepted off `not_confirmed`. Unlike an answer, that changes no line.
+    pub fn accept_guesses(&mut self) {
+        let has_own_records = self.proposal.idempotency_table_if_separate().is_some();
         let ProposedDatabaseMapping {
             payments,
             records,
             outbox,
             ..
         } = &mut self.proposal;
-        if let Some(outbox) = outbox {
-            outbox.basis = Basis::Answered;
+        let own_records = records.iter_mut().filter(|_| has_own_records);
+        for table in payments
+            .iter_mut()
+            .chain(own_records)
+            .chain(outbox.iter_mut())
+        {
+            table.basis = Basis::Answered;
         }
+        let orders = self
+            .related
+            .order
+            .iter_mut()
+            .map(|order| &mut order.mapping);
         let tables = payments
             .iter_mut()
             .chain(records)
@@ -138,8 +144,8 @@ impl DiscoveredDatabase {
         for entry in tables.flat_map(|table| &mut table.entries) {
             let is_mark =
                 entry.role == "succeeded" && matches!(entry.source, ColumnRoleSource::Where(_));
-            if entry.basis == Basis::Guess && !is_mark && !ASKED_ROLES.contains(&entry.role) {
-                entry.basis = Basis::Answered;
+            if !is_mark && !ASKED_ROLES.contains(&entry.role) {
+                entry.basis = entry.basis.max(Basis::Proven);
             }
         }
     }

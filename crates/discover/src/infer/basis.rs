@@ -7,7 +7,7 @@ use mapping::ColumnRoleSource;
 pub enum Basis {
     Guess,
     /// The rows or the provider show it. For a column that is only read, it is enough that its name, type and
-    /// constraints agree and that it has no rival.
+    /// constraints agree and that it has no rival, or that a person has accepted it.
     Proven,
     /// A person has said so, at a question or in the file.
     Answered,

@@ -78,6 +78,15 @@ impl ProposedTableMapping {
             self.set_field_mapping("id", id.source(), Proven);
         }
         self.guess(table, &[("id", names::ID, Column::may_be_id)]);
+        let key = table.indexes.iter().filter(|index| index.primary);
+        let names = key.flat_map(|index| index.columns.iter().flatten());
+        let key: Vec<&str> = names
+            .filter_map(|name| Some(table.column(name)?.written.as_str()))
+            .collect();
+        if !self.has("id") && !key.is_empty() {
+            let sql = format!("concat_ws(':', {})", key.join(", "));
+            self.set_field_mapping("id", ColumnRoleSource::Sql(sql), Proven);
+        }
         self.guess_creation_time(table);
     }
 

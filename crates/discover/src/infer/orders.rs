@@ -15,7 +15,7 @@ use super::field::{self, ForeignKeyJoin, OwnOrParentTableColumn, ParentTable};
 use super::payments::Payments;
 use super::proposal::ProposedTableMapping;
 use crate::ask::Answers;
-use crate::sample::catalogue::{CatalogueColumn, Table};
+use crate::sample::catalogue::{CatalogueColumn, Index, Table};
 use crate::sample::row::{self, Row};
 use crate::sample::{Sample, Sampled};
 use total::TotalFit;
@@ -45,9 +45,9 @@ pub struct PaidOrderCounts {
 }
 
 impl PaidOrderCounts {
-    /// Proposes that an order is paid once if some were paid several times, as a guess. The rows cannot show whether
-    /// those are renewals or the very double charges that the console is for. Returns the counts that still apply.
-    pub(crate) fn apply(self, payments: &mut ProposedTableMapping) -> Self {
+    /// Says that an order is paid once if a constraint does. The rows cannot show whether several payments are
+    /// renewals or the very double charges that the console is for. Returns the counts that still apply.
+    pub(crate) fn apply(self, table: &Table, payments: &mut ProposedTableMapping) -> Self {
         // A guessed column that most payments share is a product or an account, and would make them all double payments.
         if payments.is_guess("order_id")
             && self.several >= MIN_ORDERS_WITH_SEVERAL_PAYMENTS
@@ -56,11 +56,28 @@ impl PaidOrderCounts {
             payments.remove_field_mapping("order_id");
             return Self::default();
         }
-        if self.several > 0 && payments.is_unsettled("order_paid") {
+        let order = payments
+            .column("order_id")
+            .and_then(|name| table.column(name));
+        let paid = payments.mapped_values("succeeded");
+        let keeps_paid_rows_apart = |index: &Index| {
+            index.columns.len() == 1
+                && index.only.as_ref().is_none_or(|only| {
+                    !paid.is_empty()
+                        && !only.contains("<>")
+                        && !only.contains(" AND ")
+                        && paid
+                            .iter()
+                            .all(|status| only.contains(&format!("'{status}'")))
+                })
+        };
+        let is_proven =
+            order.is_some_and(|order| table.unique_indexes_with(order).any(keeps_paid_rows_apart));
+        if is_proven && self.several == 0 && payments.is_unsettled("order_paid") {
             payments.set_field_mapping(
                 "order_paid",
                 ColumnRoleSource::One("once".to_owned()),
-                Guess,
+                Proven,
             );
         }
         self

@@ -27,7 +27,8 @@ pub(crate) enum Outcome {
     Declined,
     /// The customer has not tried to pay.
     Unpaid,
-    /// The charge is a hold, is pending or is disputed, so its row may have any status.
+    Held,
+    /// The charge is pending or is disputed, so its row may have any status.
     Undecided,
 }
 
@@ -41,8 +42,8 @@ impl SampledCharge {
                 Outcome::Declined
             }
             ChargeStatusClass::Open => Outcome::Unpaid,
-            ChargeStatusClass::Authorised
-            | ChargeStatusClass::Pending
+            ChargeStatusClass::Authorised => Outcome::Held,
+            ChargeStatusClass::Pending
             | ChargeStatusClass::Refunding
             | ChargeStatusClass::Disputed
             | ChargeStatusClass::ChargedBack

@@ -120,7 +120,6 @@ pub async fn ask_for_orders(
 
 pub fn ask_how_often_paid(
     PaidOrderCounts { several, paid }: PaidOrderCounts,
-    current: &str,
     answers: &mut PromptInputReader<'_>,
     out: &mut Out<'_>,
 ) -> Option<ColumnRoleSource> {
@@ -129,10 +128,10 @@ pub fn ask_how_often_paid(
             "{several} of {paid} paid orders have more than one paid payment. How often should an order be paid?"
         ),
         candidates: &[
-            Candidate::new("once", "these are double payments"),
+            Candidate::new("once", "a further charge is named for a refund"),
             Candidate::new("several", "as with renewals, which raise no alarm"),
         ],
-        default: Some(current),
+        default: Some(super::SKIP),
     };
     match answers.choose(&question, |_| false, out)? {
         Choice::Answer(times) => Some(ColumnRoleSource::One(times)),

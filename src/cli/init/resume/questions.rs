@@ -60,9 +60,6 @@ pub async fn ask(
         return Ok(());
     };
     let is_guess = |role: &str| mapping.not_confirmed.iter().any(|own| own == role);
-    if is_guess("payments.order_paid") {
-        dialog.ask_how_often_paid()?;
-    }
     dialog.ask_for_currency()?;
     if is_guess("idempotency_keys.time_zone") {
         dialog.ask_for_zone_of_records()?;

@@ -305,7 +305,27 @@ impl Dialog<'_, '_, '_, '_, '_> {
 
     async fn correct_order(&mut self) -> Result<(), Failure> {
         let current = self.draft.role(Relation::Payments, "order_id");
-        Box::pin(self.choose_orders(current.map_or(ask::SKIP, |_| KEEP))).await?;
+        Box::pin(self.choose_orders(current.as_ref().map_or(ask::SKIP, |_| KEEP))).await?;
+        if self.draft.role(Relation::Orders, "id").is_none()
+            && let Some(order) = self.draft.role(Relation::Payments, "order_id")
+            && Some(&order) == current.as_ref()
+        {
+            let question = format!(
+                "Do payments with the same {} belong to one order?",
+                format_mapped_field_source(&order)
+            );
+            let (order, paid) = match self.answers.confirm(&question, ask::SKIP, self.out) {
+                Some(true) => (Change::Set(order), None),
+                Some(false) => (Change::Remove, Some(Change::Remove)),
+                None => return Ok(()),
+            };
+            let paid = paid.map(|change| Correction::of_payments("order_paid", change));
+            let corrections = Vec::from_iter(
+                paid.into_iter()
+                    .chain([Correction::of_payments("order_id", order)]),
+            );
+            self.apply(&corrections).await?;
+        }
         self.ask_how_often_paid()
     }
 
@@ -321,17 +341,19 @@ impl Dialog<'_, '_, '_, '_, '_> {
         );
         if let Some(answer) = Box::pin(asked).await {
             let order_id = match &answer {
-                ask::OrderAnswer::Reference(_) => Change::ProposeAgain,
+                ask::OrderAnswer::Reference(_) => Some(Change::ProposeAgain),
                 ask::OrderAnswer::Typed(text) => {
-                    Change::Set(found.column_or_expression(text.clone()))
+                    Some(Change::Set(found.column_or_expression(text.clone())))
                 }
-                ask::OrderAnswer::None => Change::Remove,
+                // Without a table, the order's number still shows a double charge.
+                ask::OrderAnswer::None => None,
             };
-            let corrections = [
-                Correction::of_table(Relation::Orders, Change::ProposeAgain),
-                Correction::of_payments("order_paid", Change::ProposeAgain),
-                Correction::of_payments("order_id", order_id),
-            ];
+            let mut corrections =
+                vec![Correction::of_table(Relation::Orders, Change::ProposeAgain)];
+            if let Some(change) = order_id {
+                corrections.push(Correction::of_payments("order_paid", Change::ProposeAgain));
+                corrections.push(Correction::of_payments("order_id", change));
+            }
             let corrected = self
                 .search
                 .correct(self.draft, &corrections, |found| answer.apply_to(found));
@@ -341,11 +363,10 @@ impl Dialog<'_, '_, '_, '_, '_> {
     }
 
     pub fn ask_how_often_paid(&mut self) -> Result<(), Failure> {
-        let Some(times) = self.draft.role(Relation::Payments, "order_paid") else {
+        if self.draft.role(Relation::Payments, "order_id").is_none() {
             return Ok(());
-        };
-        let (counts, times) = (self.draft.found.orders, format_mapped_field_source(&times));
-        match ask::ask_how_often_paid(counts, &times, self.answers, self.out) {
+        }
+        match ask::ask_how_often_paid(self.draft.found.orders, self.answers, self.out) {
             Some(times) => self
                 .draft
                 .change(Relation::Payments, "order_paid", Change::Set(times)),

@@ -325,6 +325,7 @@ struct ChargesOfStatus {
     refunded: usize,
     declined: usize,
     unpaid: usize,
+    held: usize,
     rows: usize,
     rows_without_id: usize,
 }
@@ -387,6 +388,7 @@ fn count_charges<'w>(
             Outcome::Refunded => count.refunded += 1,
             Outcome::Declined => count.declined += 1,
             Outcome::Unpaid => count.unpaid += 1,
+            Outcome::Held => count.held += 1,
             Outcome::Undecided => {}
         }
     }
@@ -434,6 +436,12 @@ fn meanings(
             // A service may mark a refund with a word that others use for a failure.
             None | Some(Failed) if count.are_refunded() => Some(Refunded),
             Some(state) if count.contradict(state) => None,
+            // Only a person knows whether these orders wait for their shipment, or their capture has failed.
+            None | Some(Created | Open)
+                if count.held * 2 > count.rows && !names::UNCAPTURED.has(&word) =>
+            {
+                None
+            }
             Some(_) => named,
             None if names_fulfilment(&word) && count.are_paid() => Some(Succeeded),
             None if is_waiting

@@ -263,7 +263,8 @@ impl<'h> Held<'h> {
         let is_plausible = !amounts.is_empty()
             || table.amount_column().is_some()
             || vocabulary::PAYMENTS.has_table(&table.name)
-            || (table.status_column().is_some() && !table.links.is_empty());
+            || (table.status_column().or(table.created_column()).is_some()
+                && !table.links.is_empty());
         (has_one_row_each && (has_amount || (is_plausible && !is_other_kind))).then(|| Choice {
             table: table.clone(),
             basis: Basis::Proven,
