@@ -33,7 +33,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use ::console::data::team::ConsoleUserRole;
-use clap::error::{ContextKind, ErrorKind};
+use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use args::{
@@ -162,23 +162,8 @@ fn print_help_or_usage_error(error: &clap::Error, out: &mut Out<'_>) -> ExitCode
         out.print_wrapped(&text);
         ExitCode::Ok
     } else {
-        out.print_error(removed_flag_message(error).unwrap_or(&text));
+        out.print_error(&text);
         ExitCode::NotKnown
-    }
-}
-
-/// Returns the upgrade step if the error is about a flag that the manual of 0.7.0 showed.
-fn removed_flag_message(error: &clap::Error) -> Option<&'static str> {
-    match error.get(ContextKind::InvalidArg)?.to_string().as_str() {
-        "--queries" => Some(
-            "--queries was removed. Describe your tables in a mapping. To change a built-in rule, put your version \
-             into [rules], and switch the built-in one off there.",
-        ),
-        "--write-on-citus" => Some(
-            "--write-on-citus was removed, and [finish] now writes on Citus too. Rehearse or remove [finish], and \
-             then run unstuck install without this flag.",
-        ),
-        _ => None,
     }
 }
 

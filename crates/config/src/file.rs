@@ -209,12 +209,6 @@ pub fn with_advice(mistake: &Mistake) -> Mistake {
         .collect::<Vec<_>>()
         .as_slice()
     {
-        ["unknown", "key", "`profile`", "in", "[environments", ..] => {
-            "`profile` is now called `schema`. Rename it"
-        }
-        ["unknown", "key", "`xmin`", "in", "[normal", ..] => {
-            "`xmin` never raises an alarm. Remove it from [normal]"
-        }
         ["unknown", "key", "`database_url`", ..] => {
             "`database_url`: the address may contain a password, so it must not be in this file. Put it into an \
              environment variable, and name that variable in `database_url_env`"

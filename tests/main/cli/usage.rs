@@ -73,19 +73,6 @@ fn help_and_version_are_answers() {
 }
 
 #[test]
-fn a_removed_flag_names_its_upgrade_step() {
-    for (words, step) in [
-        (["--queries", "mine", "check"], "[rules]"),
-        (["check", "--json", "--queries=mine"], "[rules]"),
-        (["install", "--apply", "--write-on-citus"], "Rehearse"),
-    ] {
-        let ran = Place::new().run(&words);
-        assert_eq!(ran.code, 3);
-        assert!(ran.complained.contains(step), "{ran:?}");
-    }
-}
-
-#[test]
 fn a_bundle_is_read_despite_its_line_ends_and_says_which_class_it_does_not_know() {
     let bundle = include_str!("../../fixtures/triage/own/unknown-words.toml");
     let run = |text: &str| {

@@ -112,16 +112,6 @@ fn mistakes_in_a_teams_sections_are_named_with_their_line() {
 }
 
 #[test]
-fn a_removed_key_names_its_upgrade_step() {
-    is_refused(
-        "[environments.shop]\nkind = \"staging\"\nprofile = \"records\"",
-        &[],
-        "`profile` is now called `schema`",
-    );
-    is_refused("[normal]\nxmin = 3", &[], "Remove it from [normal]");
-}
-
-#[test]
 fn a_record_shows_its_tries_and_links_and_c_copies_them() {
     let mut console = with(
         "[links]\nlogs = \"https://l/?q={order}&from={from}\"\ndashboard = \"https://d/{provider_ref}\"",
