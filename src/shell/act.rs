@@ -26,6 +26,7 @@ use engine::act::worker::{ActionReport, Worker};
 use engine::clock;
 use engine::lookup::account::ProviderAccountContext;
 use engine::report::{IncidentReportScope, ReportError, gather_incident_report};
+use engine::watch::observer::Observer;
 use engine::watch::poller::ConnectedStoreReceiver;
 use guard::log::Outcome;
 use guard::saved_plan::BulkTaskProgress;
@@ -45,6 +46,7 @@ pub(super) const TASK_CRASHED_MESSAGE: &str =
 pub struct EffectRunner {
     worker: Worker,
     nudge: Arc<Notify>,
+    observer: Arc<Observer>,
     msgs: mpsc::Sender<Msg>,
     /// The tasks that write something. Quitting waits for these, but not for reads.
     writes: JoinSet<()>,
@@ -59,11 +61,13 @@ impl EffectRunner {
         providers: Vec<Arc<ProviderAccountContext>>,
         context: OperatorContext,
         nudge: Arc<Notify>,
+        observer: Arc<Observer>,
         msgs: mpsc::Sender<Msg>,
     ) -> Self {
         Self {
             worker: Worker::new(store, providers, context),
             nudge,
+            observer,
             msgs,
             writes: JoinSet::new(),
             group_tasks: GroupTasks::default(),
@@ -181,6 +185,7 @@ impl EffectRunner {
     ) {
         std::mem::take(&mut self.report).request_stop();
         let (worker, stop, msgs) = (self.worker.clone(), self.report.clone(), self.msgs.clone());
+        let observer = Arc::clone(&self.observer);
         self.spawn_read(async move {
             let as_of = snapshot.db_now;
             let session = match worker.session().await {
@@ -196,7 +201,13 @@ impl EffectRunner {
                 }
                 ControlFlow::Continue(())
             };
-            let drafting = Box::pin(draft_report(&session, &thresholds, &snapshot, &seen));
+            let drafting = Box::pin(draft_report(
+                &session,
+                &observer,
+                &thresholds,
+                &snapshot,
+                &seen,
+            ));
             match session.watch_lookups(drafting, watcher).await {
                 ControlFlow::Continue(draft) => {
                     Msg::ReportDrafted(as_of, draft.map_err(|why| why.to_string()))
@@ -288,12 +299,27 @@ fn action_result_to_console_msg(run: DialogRunNumber, report: ActionReport) -> M
 
 async fn draft_report(
     session: &OperatorSession,
+    observer: &Observer,
     thresholds: &AlarmThresholds,
     snapshot: &Snapshot,
     seen: &SeenCauses,
 ) -> Result<Box<ReportDraft>, ReportError> {
-    let scope = IncidentReportScope::Period(GivenPeriod::default());
-    let made = gather_incident_report(session, scope, snapshot, thresholds, seen).await?;
+    let gather = async |snapshot: &Snapshot| {
+        let scope = IncidentReportScope::Period(GivenPeriod::default());
+        Box::pin(gather_incident_report(
+            session, scope, snapshot, thresholds, seen,
+        ))
+        .await
+    };
+    let mut made = gather(snapshot).await?;
+    if made.is_closed() {
+        // Some rules run only every few minutes.
+        let fresh = Box::pin(observer.snapshot_with_fresh_rules()).await?;
+        let mut rules = fresh.rules.iter().zip(&snapshot.rules);
+        if rules.any(|(now, before)| now.violations() != before.violations()) {
+            made = gather(&fresh).await?;
+        }
+    }
     Ok(Box::new(ReportDraft {
         status: if made.is_closed() {
             ReportStatus::Closed

@@ -94,6 +94,7 @@ pub(crate) async fn run_consoles(
             providers,
             setup.context.clone(),
             polling.nudge,
+            polling.observer,
             msgs,
         ));
         let polls = stream::unfold(polling.latest, async |mut latest| {

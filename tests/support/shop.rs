@@ -22,6 +22,7 @@ use engine::clock;
 use engine::lookup::account;
 use engine::lookup::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
+use engine::watch::{observer::Observer, sources::ExternalDataSources};
 use guard::action::RequestedAction;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
@@ -549,6 +550,10 @@ impl Console {
             vec![provider],
             context.clone(),
             Arc::new(Notify::new()),
+            Arc::new(Observer::new(
+                Arc::clone(&store),
+                ExternalDataSources::default(),
+            )),
             send,
         );
         Self {

@@ -67,7 +67,14 @@ impl HeadlessConsole {
             output.clone(),
         );
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
-        let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, output);
+        let hands = EffectRunner::new(
+            store,
+            vec![provider],
+            context.clone(),
+            nudge,
+            Arc::clone(&polling.observer),
+            output,
+        );
         let setup = ConsoleSettings {
             context,
             acting: WriteMode::On,

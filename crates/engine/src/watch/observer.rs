@@ -199,6 +199,13 @@ impl Observer {
         }
     }
 
+    /// Takes a console's snapshot after running every rule, whether or not it is due.
+    pub async fn snapshot_with_fresh_rules(&self) -> PollResult {
+        let polled = self.store.poll().await?;
+        Box::pin(self.rules.run(&self.store, &polled, RunKind::Command)).await;
+        self.latest_snapshot().await
+    }
+
     async fn latest_snapshot(&self) -> PollResult {
         let mut snapshot = self.store.poll().await?;
         match self.recent.borrow().as_ref() {

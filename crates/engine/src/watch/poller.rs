@@ -39,6 +39,7 @@ pub struct PollerHandle {
     pub store: ConnectedStoreReceiver,
     /// The signal that makes the poller start its next poll at once.
     pub nudge: Arc<Notify>,
+    pub observer: Arc<Observer>,
 }
 
 /// Starts polling the database at the given interval, and starts checking the consistency rules in
@@ -52,8 +53,9 @@ pub fn start_polling(
     let (connected, store) = watch::channel(None);
     let nudge = Arc::new(Notify::new());
     let poll_ended = Arc::new(Notify::new());
+    let observer = Arc::new(observer);
     let poller = Arc::new(DatabasePoller {
-        observer,
+        observer: Arc::clone(&observer),
         every: every.max(Seconds(1)),
         results,
         connected,
@@ -66,6 +68,7 @@ pub fn start_polling(
         latest,
         store,
         nudge,
+        observer,
     }
 }
 
@@ -123,7 +126,7 @@ async fn wait_for_database_connection(
 }
 
 struct DatabasePoller {
-    observer: Observer,
+    observer: Arc<Observer>,
     every: Seconds,
     results: watch::Sender<Option<SnapshotPollResult>>,
     connected: watch::Sender<Option<Arc<ServiceStore>>>,
