@@ -31,7 +31,7 @@ finished_rows AS MATERIALIZED (
     (p.status = 'failed' AND p.provider_ref IS NULL AND p.changed_at > p.created_at + interval '1 second' * $2::bigint) IS TRUE AS was_left_open
   FROM payments p
   -- The first condition is decided before the scan, so a shop without such rows pays nothing for it.
-  WHERE (SELECT count(*) FROM open_rows o WHERE o.is_overdue AND o.reason IN ('abandoned', 'failed_call')) > 0
+  WHERE (SELECT count(*) FROM open_rows o WHERE o.is_overdue AND o.reason IN ('abandoned', 'failed_call', 'unproven', 'unusually_unproven')) > 0
     AND (p.is_succeeded OR p.is_refunded OR p.is_failed) AND p.is_unfinished IS NOT TRUE AND isfinite(p.created_at)
   ORDER BY p.created_at_raw DESC
   LIMIT $1::bigint
@@ -50,7 +50,7 @@ placed AS (
     SELECT o.id, o.order_id, o.created_at, o.error,
       CASE WHEN o.reason IS NULL THEN 'at_risk' WHEN o.reason = 'not_compared' THEN 'past' WHEN o.is_overdue THEN 'unpaid' ELSE 'young' END AS standing
     FROM open_rows o
-    WHERE o.reason IS NULL OR o.reason IN ('abandoned', 'failed_call', 'not_compared')
+    WHERE o.reason IS NULL OR o.reason NOT IN ('processing', 'offline', 'acknowledged')
     UNION ALL
     SELECT f.id, f.order_id, f.created_at, NULL, CASE WHEN f.was_left_open THEN 'past' END
     FROM finished_rows f

@@ -10,16 +10,20 @@ SELECT d.scope, d.key, d.provider, d.at, left(d.operator, 500) AS operator, left
   ) IS TRUE AS has_checkout,
   (
     SELECT jsonb_agg(jsonb_build_object('from', r.from_at, 'to', r.to_at)) FROM unstuck.settlement_report r
-    WHERE d.action <> 'adopt' AND r.provider = d.provider AND r.from_at <= d.at AND r.withdrawal IS NULL AND NOT EXISTS (
-      SELECT 1 FROM unstuck.settlement_break b JOIN unstuck.settlement_report f ON f.load_id = b.load_id AND f.withdrawal IS NULL
-      WHERE b.kind = 'orphan' AND f.provider = d.provider AND b.theirs_amount = d.amount AND b.theirs_currency = d.currency
-        AND (b.at NOT BETWEEN (s.checked -> 'period' ->> 'from')::timestamptz - interval '1 day' AND d.at + interval '2 days') IS NOT TRUE
-        AND NOT EXISTS (SELECT 1 FROM unstuck.decision p WHERE p.action = 'adopt' AND p.state = 'finished' AND p.provider_ref = b.ref))
-  ) AS reports
+    WHERE d.action <> 'adopt' AND r.provider = d.provider AND r.from_at <= d.at AND r.withdrawal IS NULL AND denied.ref IS NULL
+  ) AS reports, denied.ref AS denied_charge
 FROM unstuck.decision d
 JOIN unstuck.approval_request a ON a.id = d.approval AND a.plan -> 'expect' ? 'statement'
 JOIN unstuck.evidence e ON e.id = d.evidence_id
 CROSS JOIN LATERAL jsonb_path_query_first(e.steps, '$[*].statement') AS s (checked)
+LEFT JOIN LATERAL (
+  SELECT b.ref FROM unstuck.settlement_break b JOIN unstuck.settlement_report f ON f.load_id = b.load_id AND f.withdrawal IS NULL
+  WHERE d.action <> 'adopt' AND b.kind = 'orphan' AND f.provider = d.provider AND b.theirs_amount = d.amount AND b.theirs_currency = d.currency
+    AND (b.at NOT BETWEEN (s.checked -> 'period' ->> 'from')::timestamptz - interval '1 day' AND d.at + interval '2 days') IS NOT TRUE
+    AND NOT EXISTS (SELECT 1 FROM unstuck.decision p WHERE p.action = 'adopt' AND p.state = 'finished' AND p.provider_ref = b.ref)
+  ORDER BY abs(extract(epoch FROM b.at - (s.checked -> 'period' ->> 'from')::timestamptz))
+  LIMIT 1
+) denied ON true
 WHERE d.state = 'finished'
   AND ($1::jsonb = 'null' OR $1::jsonb @> jsonb_build_array(jsonb_build_object('scope', d.scope, 'key', d.key)))
   AND NOT EXISTS (SELECT 1 FROM unstuck.decision n WHERE n.scope = d.scope AND n.key = d.key AND n.id > d.id AND n.state = 'finished')

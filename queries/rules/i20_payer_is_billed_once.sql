@@ -2,7 +2,7 @@
 -- sentence: Customers are not billed the same amount twice, for two purchases, more often than is usual in this shop.
 -- severity: caution
 -- cadence: 300s
--- next: Open triage for the payment, and ask whether the customer wanted both. Refund one charge, or acknowledge it. If there are many, look for a billing run that was repeated.
+-- next: Open triage for the payment, and ask whether the customer wanted both. Refund this later payment, or acknowledge it. If there are many, look for a billing run that was repeated.
 -- $2 timestamptz: only a check of the present reads rows. $3 jsonb: policy.
 -- A payment looks alike if the payer's previous one of that amount is at most a day old, or half as old as the gap
 -- before it. The recent payments are the 1,000 newest of three days, and the earlier ones give the shop's own rate.

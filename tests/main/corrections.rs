@@ -47,6 +47,7 @@ const MAPPING: &str = r#"
     id = "id"
     record = { key = "request" }
     order_id = "order_id"
+    order_paid = "once"
     amount = "cents"
     currency = "currency"
     status = "status"

@@ -7,7 +7,7 @@ mod gateway;
 mod reported;
 mod request_keys;
 mod resume;
-mod two_providers;
+pub(crate) mod two_providers;
 
 use serde_json::Value;
 

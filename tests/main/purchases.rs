@@ -34,6 +34,7 @@ const MAPPING: &str = r#"
     from = "shop.payments"
     id = "id"
     order_id = "order_id"
+    order_paid = "once"
     customer_id = "customer"
     amount = "cents"
     amount_unit = "minor"
@@ -232,6 +233,8 @@ async fn a_customer_who_is_billed_through_two_orders_goes_to_a_person() {
         report["problems"].to_string().contains("Rule I20"),
         "{report:#}"
     );
+    shop.stripe.refund("second", PRICE);
+    assert!(!shop.alarms().contains(&"I20".to_owned()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -316,7 +319,7 @@ async fn the_report_keeps_renewals_of_one_order_apart() {
     let mut shop = Shop::open().await;
     let path = shop.place.path().join("unstuck.toml");
     let once = std::fs::read_to_string(&path).unwrap();
-    let several = once.replace("customer_id = ", "order_paid = 'several'\ncustomer_id = ");
+    let several = once.replace("\"once\"", "'several'");
     std::fs::write(path, several).unwrap();
     for (name, ago) in [("monday", 50 * HOUR), ("wednesday", 2 * HOUR)] {
         shop.sell(Sale {

@@ -151,9 +151,12 @@ pub enum MoneyRule {
     PaidTwice,
     /// Rule I17: the order is not paid.
     NoOrder,
+    /// Rule I20: the payment repeats another one, unless its charge is refunded.
+    LookAlike,
 }
 
 impl MoneyRule {
+    /// Returns the rules all of whose violations the balance decides.
     pub fn with_id(id: &str) -> Option<Self> {
         match id {
             "I1" => Some(Self::PaidTwice),

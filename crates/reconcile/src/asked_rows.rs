@@ -3,6 +3,7 @@
 //! | rows | are asked about |
 //! |---|---|
 //! | not paid, in the window, including failed and cancelled ones | at once, then after a quarter of their age and at least every six hours |
+//! | ended on a stated `none` that is not confirmed | in every round |
 //! | open and older than the window, the newest 5,000 | at once, then after a quarter of their age |
 //! | paid, up to 3, 30 and 120 days old | every 6 hours, 3 days and 14 days, but at most 15 of each age in one round |
 //!
@@ -16,7 +17,10 @@ use serde::{Deserialize, Serialize};
 use crate::rows::PaymentRow;
 use crate::state::LiveReconciliationSettings;
 use crate::tracked::MAX_CHARGE_REFETCH_INTERVAL;
-use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use UnpaidRowLookupStatus::{
+    Absent, Ended, NotKnown, Nothing, Payable, TooEarly, Tracked, Unattributed,
+};
+use payments::evidence::{AbsenceCertainty, ChargeStatusClass, ObservedCharge};
 use payments::ids::{PaymentId, ProviderRef};
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds, age};
@@ -87,7 +91,7 @@ pub struct PaymentRowToLookUp {
 pub enum RowLookupResponse {
     Charges(Vec<ObservedCharge>),
     /// The provider has no charge for the payment row, as is usual for a checkout that nobody has tried to pay.
-    Nothing,
+    Nothing(AbsenceCertainty),
     /// The provider does not know the id that the row stores.
     UnknownId,
     /// The provider was not asked, because the payment row has no id that it can look up.
@@ -117,6 +121,9 @@ enum UnpaidRowLookupStatus {
     /// Every charge of the payment row was declined, has expired, or had its money returned.
     Ended,
     Payable,
+    /// The lookup could not have missed a charge, and found none.
+    Absent,
+    /// The lookup found no charge, and that proves nothing.
     Nothing,
     /// The lookup found no charge, but it was made so early that a charge may not be visible at the provider yet.
     TooEarly,
@@ -190,7 +197,7 @@ impl RowLookupHistory {
         if age <= scope.back {
             pause = pause.min(MAX_CHARGE_REFETCH_INTERVAL);
         }
-        let is_final = answer.outcome == UnpaidRowLookupStatus::Ended && age >= DECLINE_FINAL_AFTER;
+        let is_final = answer.outcome == Ended && age >= DECLINE_FINAL_AFTER;
         !is_final && pause.after(answer.at) < now
     }
 
@@ -213,21 +220,14 @@ impl RowLookupHistory {
         let is_tied = |one: &ObservedCharge| is_unpaid(one) || is_attributed(one);
         let is_early = now < scope.capabilities.settle.after(asked.row.created_at);
         let outcome = match response {
-            RowLookupResponse::Charges(all) if all.iter().all(has_ended) => {
-                UnpaidRowLookupStatus::Ended
-            }
-            RowLookupResponse::Charges(all) if all.iter().all(is_unpaid) => {
-                UnpaidRowLookupStatus::Payable
-            }
-            RowLookupResponse::Charges(all) if all.iter().all(is_tied) => {
-                UnpaidRowLookupStatus::Tracked
-            }
-            RowLookupResponse::Charges(_) => UnpaidRowLookupStatus::Unattributed,
-            RowLookupResponse::Nothing if is_early => UnpaidRowLookupStatus::TooEarly,
-            RowLookupResponse::Nothing => UnpaidRowLookupStatus::Nothing,
-            RowLookupResponse::UnknownId | RowLookupResponse::NotAsked => {
-                UnpaidRowLookupStatus::NotKnown
-            }
+            RowLookupResponse::Charges(all) if all.iter().all(has_ended) => Ended,
+            RowLookupResponse::Charges(all) if all.iter().all(is_unpaid) => Payable,
+            RowLookupResponse::Charges(all) if all.iter().all(is_tied) => Tracked,
+            RowLookupResponse::Charges(_) => Unattributed,
+            RowLookupResponse::Nothing(_) if is_early => TooEarly,
+            RowLookupResponse::Nothing(AbsenceCertainty::Consistent) => Absent,
+            RowLookupResponse::Nothing(AbsenceCertainty::MayHaveMissed) => Nothing,
+            RowLookupResponse::UnknownId | RowLookupResponse::NotAsked => NotKnown,
             RowLookupResponse::Failed(_) => return,
         };
         let answer = CachedRowLookup {
@@ -239,51 +239,42 @@ impl RowLookupHistory {
         answers.insert(asked.row.payment.clone(), answer);
     }
 
-    /// Returns each payment that was looked up at the provider, and whether it is unpaid, ignoring the charges that
-    /// reconciliation already tracks. The value is `None` if that is not known.
-    fn looked_up_payments_with_unpaid_flag(
+    fn payments_with(
         &self,
         database: usize,
-    ) -> impl Iterator<Item = (&PaymentId, Option<bool>)> {
+        outcomes: &[UnpaidRowLookupStatus],
+    ) -> BTreeSet<PaymentId> {
         let answers = self.answers.get(&database).into_iter().flatten();
-        answers.map(|(payment, answer)| {
-            let is_unpaid = match answer.outcome {
-                UnpaidRowLookupStatus::Unattributed => Some(false),
-                UnpaidRowLookupStatus::Ended
-                | UnpaidRowLookupStatus::Payable
-                | UnpaidRowLookupStatus::Tracked => Some(true),
-                UnpaidRowLookupStatus::Nothing => self.finds_by_reference.then_some(true),
-                UnpaidRowLookupStatus::TooEarly | UnpaidRowLookupStatus::NotKnown => None,
-            };
-            (payment, is_unpaid)
-        })
-    }
-
-    pub fn unpaid_payments(&self, database: usize) -> BTreeSet<PaymentId> {
-        let unpaid = self
-            .looked_up_payments_with_unpaid_flag(database)
-            .filter(|(_, is_unpaid)| *is_unpaid == Some(true));
-        unpaid.map(|(payment, _)| payment.clone()).collect()
+        let matching = answers.filter(|(_, answer)| outcomes.contains(&answer.outcome));
+        matching.map(|(payment, _)| payment.clone()).collect()
     }
 
     /// Returns the payments for which the provider has shown a checkout or a charge.
-    pub fn payments_with_charge(&self, database: usize) -> impl Iterator<Item = &PaymentId> {
-        let answers = self.answers.get(&database).into_iter().flatten();
-        answers.filter_map(|(payment, answer)| match answer.outcome {
-            UnpaidRowLookupStatus::Ended
-            | UnpaidRowLookupStatus::Payable
-            | UnpaidRowLookupStatus::Tracked => Some(payment),
-            UnpaidRowLookupStatus::Unattributed
-            | UnpaidRowLookupStatus::Nothing
-            | UnpaidRowLookupStatus::TooEarly
-            | UnpaidRowLookupStatus::NotKnown => None,
-        })
+    pub fn payments_with_charge(&self, database: usize) -> BTreeSet<PaymentId> {
+        self.payments_with(database, &[Ended, Payable, Tracked])
+    }
+
+    /// Returns the payments that took no money, apart from the charges that reconciliation already tracks.
+    pub fn unpaid_payments(&self, database: usize) -> BTreeSet<PaymentId> {
+        if !self.finds_by_reference {
+            return self.payments_with_charge(database);
+        }
+        self.payments_with(database, &[Ended, Payable, Tracked, Absent])
+    }
+
+    pub fn unproven_payments(&self, database: usize) -> BTreeSet<PaymentId> {
+        if !self.finds_by_reference {
+            return BTreeSet::new();
+        }
+        self.payments_with(database, &[Nothing])
     }
 
     pub fn count_rows_with_inconclusive_lookup(&self, database: usize) -> usize {
-        self.looked_up_payments_with_unpaid_flag(database)
-            .filter(|(_, is_unpaid)| is_unpaid.is_none())
-            .count()
+        if self.finds_by_reference {
+            return self.payments_with(database, &[TooEarly, NotKnown]).len();
+        }
+        self.payments_with(database, &[TooEarly, NotKnown, Absent, Nothing])
+            .len()
     }
 
     /// Selects the next paid rows to look up again at the provider, within the range of row ages that has the index

@@ -57,6 +57,22 @@ impl ChargeComparisonResults {
     }
 }
 
+/// Whether the shop is known to keep rows for the renewals of its subscriptions.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Renewals {
+    #[default]
+    NeverSeenWithRow,
+    Recorded,
+}
+
+impl Renewals {
+    /// Whether a charge may lack its row by design.
+    pub fn leaves_open(self, charge: &ObservedCharge) -> bool {
+        self == Self::NeverSeenWithRow && charge.details.is_renewal
+    }
+}
+
 pub(super) struct ChargeComparer<'j> {
     pub provider: &'j ProviderName,
     /// A function that returns true if a payment row's method belongs to the provider that is being reconciled.
@@ -74,6 +90,7 @@ pub(super) struct ChargeComparer<'j> {
     pub unread_ids: usize,
     pub capabilities: ListingCapabilities,
     pub foreign: &'j ForeignCharges,
+    pub renewals: Renewals,
 }
 
 /// A charge of one purchase, and the row that matches it best.
@@ -205,7 +222,7 @@ impl ChargeComparer<'_> {
             let what = own.min_by_key(|what| what.kind);
             let mut finding = None;
             if let Some(what) = what
-                && charge.has_unrefunded_amount()
+                && (charge.has_unrefunded_amount() || what.kind == FindingKind::HoldLeftBehind)
                 && !waits
             {
                 let mut found = self.finding(charge, None, what);
@@ -227,6 +244,11 @@ impl ChargeComparer<'_> {
                     // The order with that id would name another customer as the payer.
                     found.order = None;
                     found.detail = format!("it {REUSED_ID}");
+                } else if found.may_be_foreign() && self.renewals.leaves_open(&charge.charge) {
+                    found.kind = FindingKind::Undecided;
+                    found.is_renewal = true;
+                    found.detail =
+                        "it is a renewal, and no renewal is known to have a row".to_owned();
                 } else if found.may_be_foreign() {
                     found.detail += ", so it may also be a renewal or another application's";
                 }
@@ -334,6 +356,12 @@ impl ChargeComparer<'_> {
         };
         judgement.outcomes.extend(kept.into_iter().map(agrees));
         let judged = answered_rules(&balance, rows).into_iter();
+        let refunded = balance
+            .counted()
+            .filter(|one| one.charge.status() == ChargeStatusClass::Reversed);
+        let refunded = refunded.filter_map(|one| rows.get(one.booked_by?));
+        let judged =
+            judged.chain(refunded.map(|hit| (MoneyRule::LookAlike, hit.row.payment.clone())));
         (judgement.judged).extend(judged.map(|(rule, payment)| (rule, database, payment)));
     }
 
@@ -451,6 +479,7 @@ impl ChargeComparer<'_> {
         what: &Discrepancy,
     ) -> ReconciliationFinding {
         ReconciliationFinding {
+            is_renewal: false,
             kind: match charge.presence {
                 ChargePresenceAtProvider::Found => what.kind,
                 // Only a ticket proves that there is no charge on any account.

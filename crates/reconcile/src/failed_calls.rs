@@ -86,7 +86,6 @@ pub fn find_failed_calls(
     if rows.len() >= MAX_CHARGELESS_ROWS {
         failed.clone_from(known);
     }
-    let mut left_open = Vec::new();
     for row in rows {
         if shown.include(row) {
             failed.remove(&row.payment);
@@ -95,19 +94,41 @@ pub fn find_failed_calls(
         if known.contains(&row.payment) || (row.error.is_some() && can_be_judged(row, shown)) {
             failed.insert(row.payment.clone());
         }
-        let is_left = matches!(
-            row.standing,
-            ChargelessStanding::Unpaid | ChargelessStanding::Past
-        );
-        if is_left && row.finished_before.is_some() {
-            left_open.push(row);
-        }
     }
-    for burst in unusual_bursts(&left_open, known) {
+    for burst in unusual_bursts(&left_open(rows, shown), known) {
         let open = burst.iter().filter(|row| can_be_judged(row, shown));
         failed.extend(open.map(|row| row.payment.clone()));
     }
     failed
+}
+
+fn left_open<'r>(rows: &'r [ChargelessRow], shown: &ShownAttempts) -> Vec<&'r ChargelessRow> {
+    let is_left = |row: &&ChargelessRow| {
+        matches!(
+            row.standing,
+            ChargelessStanding::Unpaid | ChargelessStanding::Past
+        ) && row.finished_before.is_some()
+            && !shown.include(row)
+    };
+    rows.iter().filter(is_left).collect()
+}
+
+/// Whether far more payments have been left open since one of `rows` than before it. Unlike a burst, that also shows in a
+/// shop whose customers often leave.
+pub fn has_unusual_rise(rows: &[ChargelessRow], shown: &ShownAttempts) -> bool {
+    let rows = left_open(rows, shown);
+    rows.iter().enumerate().any(|(earlier, row)| {
+        let before = Mix::new(earlier, position(row));
+        let since = Mix::new(
+            rows.len() - earlier - 1,
+            row.finished.saturating_sub(position(row)),
+        );
+        let all = Mix::new(rows.len() - 1, row.finished);
+        let fit = |mix: Mix| mix.log_likelihood(mix.open_share());
+        let chance = all.open * (fit(all) - fit(before) - fit(since)).exp();
+        since.open * before.finished > MIN_RISE * before.open * since.finished
+            && chance < MAX_CHANCE
+    })
 }
 
 fn can_be_judged(row: &ChargelessRow, shown: &ShownAttempts) -> bool {
@@ -172,12 +193,8 @@ impl Mix {
 
     /// Returns the logarithm of the probability of one such sequence, if this share of all payments is left open.
     fn log_likelihood(self, share: f64) -> f64 {
-        let of_finished = if self.finished > 0.0 {
-            self.finished * (1.0 - share).ln()
-        } else {
-            0.0
-        };
-        self.open * share.ln() + of_finished
+        let term = |count: f64, share: f64| if count > 0.0 { count * share.ln() } else { 0.0 };
+        term(self.open, share) + term(self.finished, 1.0 - share)
     }
 }
 

@@ -26,6 +26,9 @@ pub struct ReconciliationFinding {
     /// The address of the charge in the provider's dashboard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dashboard: Option<String>,
+    /// Whether it is undecided because the shop may keep no rows for renewals.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_renewal: bool,
 }
 
 /// What the findings of one purchase have in common.

@@ -57,6 +57,14 @@ pub struct HarmlessOpenPaymentCriteria {
     /// The payments that were looked up individually at the provider and took no money. They also count as abandoned.
     #[serde(serialize_with = "as_keys")]
     pub unpaid_payments: BTreeSet<PaymentId>,
+    /// The payments for which the provider has found nothing, although it could have missed their charge.
+    #[serde(serialize_with = "as_keys")]
+    pub unproven: BTreeSet<PaymentId>,
+    /// Whether there are far more of those than is usual in this shop.
+    pub has_unusually_many_unproven: bool,
+    /// The stored ids that the provider has forgotten, where its list does not show such ids.
+    #[serde(serialize_with = "as_keys")]
+    pub forgotten_ids: BTreeSet<String>,
     /// The payments without money that nobody has abandoned, because the service's call failed. Their outcome is unknown.
     pub failed_calls: BTreeSet<PaymentId>,
     /// The payments that must never count as abandoned, because one of their charges took money or the provider does
@@ -104,6 +112,9 @@ impl HarmlessOpenPaymentCriteria {
         self.methods.extend(other.methods);
         self.unpaid_ids.extend(other.unpaid_ids);
         self.unpaid_payments.extend(other.unpaid_payments);
+        self.unproven.extend(other.unproven);
+        self.has_unusually_many_unproven |= other.has_unusually_many_unproven;
+        self.forgotten_ids.extend(other.forgotten_ids);
         self.failed_calls.extend(other.failed_calls);
         self.except.extend(other.except);
         self.unattributed.extend(other.unattributed);
@@ -120,6 +131,12 @@ pub struct OpenPaymentCountsWithoutRisk {
     /// The number of payments that were abandoned or declined, so that the provider shows no money for them.
     pub abandoned: u64,
     pub abandoned_money: Totals,
+    /// The number of payments that the provider does not find, where that proves nothing.
+    #[serde(default)]
+    pub unproven: u64,
+    /// The same, while there are far more of them than usual. They raise a NOT KNOWN alarm.
+    #[serde(default)]
+    pub unusually_unproven: u64,
     pub processing: u64,
     /// The number of open payments that await an offline payment, such as a bank transfer or cash.
     pub offline: u64,
@@ -140,6 +157,7 @@ impl OpenPaymentCountsWithoutRisk {
     pub fn nonzero_counts_with_labels(&self) -> impl Iterator<Item = (u64, &'static str)> {
         [
             (self.abandoned, "abandoned or declined"),
+            (self.unproven, "not found, unproven"),
             (self.processing, "processing at the provider"),
             (self.offline, "awaiting a transfer or cash"),
             (self.acknowledged, "acknowledged"),
@@ -155,6 +173,11 @@ impl OpenPaymentCountsWithoutRisk {
             .nonzero_counts_with_labels()
             .map(|(count, name)| format!("{count} {name}"))
             .collect();
-        (!parts.is_empty()).then(|| format!("Open and not at risk: {}", parts.join(", ")))
+        let lead = if self.unproven > 0 {
+            "Open, without an alarm"
+        } else {
+            "Open and not at risk"
+        };
+        (!parts.is_empty()).then(|| format!("{lead}: {}", parts.join(", ")))
     }
 }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::ReconciliationFinding;
-use crate::rule::{RuleReport, RuleState, RuleViolation};
+use crate::rule::{LOOK_ALIKE_RULE_ID, RuleReport, RuleState, RuleViolation};
 use crate::summary::LiveReconciliationSummary;
 use payments::finding::{FindingKind, MoneyRule};
 use payments::ids::{PaymentId, ProviderRef};
@@ -111,7 +111,8 @@ pub fn report_decided_by_balance(
     summaries: &[LiveReconciliationSummary],
     now: Instant,
 ) -> RuleReport {
-    let Some(rule) = MoneyRule::with_id(&report.rule.id) else {
+    let look_alike = (report.rule.id == LOOK_ALIKE_RULE_ID).then_some(MoneyRule::LookAlike);
+    let Some(rule) = MoneyRule::with_id(&report.rule.id).or(look_alike) else {
         return report;
     };
     let findings = || {
@@ -141,6 +142,8 @@ pub fn report_decided_by_balance(
             )
         };
         candidates.filter_map(decide).collect()
+    } else if rule == MoneyRule::LookAlike {
+        candidates.filter(|one| !is_judged(one)).cloned().collect()
     } else {
         let found: Vec<RuleViolation> = findings()
             .filter(|finding| finding.kind == FindingKind::NoOrder)

@@ -21,7 +21,7 @@ use crate::accounts::{AccountProgress, named_account};
 use crate::asked_rows::RowLookupHistory;
 use crate::capabilities::{ListingCapabilities, ReconciliationBlindSpot};
 use crate::charge_evidence::ProviderChargeCache;
-use crate::comparison::{ChargeComparer, ChargeComparisonOutcome};
+use crate::comparison::{ChargeComparer, ChargeComparisonOutcome, Renewals};
 use crate::connected::{AccountSource, ConnectedAccounts};
 use crate::coverage::CoveredTimeIntervals;
 use crate::ended;
@@ -264,6 +264,8 @@ pub struct ReconciliationState {
     open_days: Option<reopened::OpenDays>,
     pub(super) filter_check: ChargeFilterValidity,
     #[serde(default)]
+    pub(super) renewals: Renewals,
+    #[serde(default)]
     pub(super) evidence: ProviderChargeCache,
     /// The time at which a provider lookup last added charge data to this state.
     #[serde(default)]
@@ -280,6 +282,9 @@ pub struct ReconciliationState {
     /// The open payments whose call to the provider has failed, by database.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     failed_calls: BTreeMap<usize, BTreeSet<PaymentId>>,
+    /// The databases in which far more payments are left without a charge than is usual.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    unusual_rises: BTreeSet<usize>,
     #[serde(default, skip_serializing_if = "UndeliveredWebhooks::is_empty")]
     pub webhooks: UndeliveredWebhooks,
 }
@@ -508,6 +513,7 @@ impl ReconciliationState {
     ) -> BTreeMap<usize, Vec<Choice>> {
         let judge = ChargeComparer {
             foreign: &self.foreign,
+            renewals: self.renewals,
             provider: &scope.provider,
             is_ours: &|method| {
                 method.is_empty() || self.is_payment_method_of_provider(scope, method)

@@ -147,6 +147,7 @@ impl TrackedCharge {
             dashboard: details.dashboard,
             subtotal: details.subtotal,
             invoice: details.invoice,
+            is_renewal: details.is_renewal,
             further_ids: details.further_ids,
             ..ChargeDetails::default()
         };

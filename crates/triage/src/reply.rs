@@ -97,7 +97,7 @@ fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> Custome
         && triage.verdict != DoubleChargeVerdict::ChargedTwice;
     let is_limited = |step: &RecommendedRecoveryStep| match &step.order_search {
         Some(OrderChargeSearchCoverage::KnownAttempts) => true,
-        Some(OrderChargeSearchCoverage::Complete(proof)) => proof.holds_until().is_some(),
+        Some(OrderChargeSearchCoverage::Complete(proof)) => proof.is_behind(),
         Some(OrderChargeSearchCoverage::Incomplete { .. }) | None => false,
     };
     let is_one_charge = triage.charges.len() == 1

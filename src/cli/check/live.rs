@@ -39,7 +39,7 @@ pub(super) const LIVE_RECONCILIATION_METRICS: [(&str, &str); 6] = [
     (
         "open_not_at_risk",
         "The number of overdue open payments that raise no alarm, because they are abandoned \
-         or declined, processing at the provider, paid offline, or acknowledged.",
+         or declined, not found at the provider, processing at the provider, paid offline, or acknowledged.",
     ),
     (
         "live_findings",
@@ -92,6 +92,7 @@ pub(super) fn no_risk_payment_counts_json(open: &OpenPaymentCountsWithoutRisk) -
     json!({
         "abandoned": open.abandoned,
         "abandoned_money": currency_totals_json(&open.abandoned_money),
+        "unproven": open.unproven,
         "processing": open.processing,
         "offline": open.offline,
         "acknowledged": open.acknowledged,
@@ -159,6 +160,7 @@ pub(super) fn emit_reconciliation_metrics(
     if let Some(open) = &snapshot.set_aside {
         for (kind, count) in [
             ("abandoned", open.abandoned),
+            ("unproven", open.unproven),
             ("processing", open.processing),
             ("offline", open.offline),
             ("acknowledged", open.acknowledged),

@@ -24,7 +24,9 @@ const OUTSIDE_SETTINGS: [&str; 6] = [
 ];
 
 /// The variables that only the tests read.
-const FOR_TESTS: [&str; 8] = [
+const FOR_TESTS: [&str; 10] = [
+    "UNSTUCK_COMPARE_INIT",
+    "UNSTUCK_REQUEST_STRIDE",
     "UNSTUCK_SEED_COUNT",
     "UNSTUCK_BLESS",
     "UNSTUCK_EARLIER_BINARY",

@@ -220,7 +220,7 @@ async fn nothing_is_written_while_the_newest_charges_cannot_be_listed() {
     assert_eq!(reasons.len(), 41);
     for reason in &reasons {
         assert!(
-            reason.contains("the newest charges could not be listed"),
+            reason.contains("the charges could not be listed"),
             "{reason}"
         );
     }

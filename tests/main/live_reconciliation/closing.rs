@@ -124,3 +124,52 @@ async fn refunded_double_charges_are_in_the_report_although_no_check_saw_them() 
     assert_eq!(mailing.matches("EUR 5.00").count(), 3, "{mailing}");
     assert!(!mailing.contains("ord-14"), "{mailing}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn renewals_are_not_known_until_one_has_a_row_or_the_team_leaves_them_out() {
+    let mut shop = Shop::open().await;
+    shop.pay("renewal", None, HOUR);
+    let invoice = |id: &str| serde_json::json!({ "invoice": id });
+    shop.stripe.change_both("renewal", &invoice("in_new"));
+    let line = r#"compare_except = { renewal = "true" }"#;
+    let said = check(&shop.machine(""), 3);
+    assert!(said["line"].as_str().unwrap().contains(line), "{said}");
+    check(&shop.machine(line), 0);
+
+    shop.sell(11, 20 * 24 * HOUR).await;
+    shop.stripe.change_both("11", &invoice("in_old"));
+    check(&shop.machine(""), 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn money_that_is_held_for_an_unpaid_order_without_a_row_is_a_warning() {
+    let mut shop = Shop::open().await;
+    shop.stripe.add(super::order_intent(
+        "held",
+        "requires_capture",
+        Some(11),
+        HOUR,
+    ));
+    let carts = "CREATE TABLE carts AS SELECT cart, 'paid' AS state FROM pays UNION SELECT 'ord-11', 'unpaid'; GRANT SELECT ON carts TO PUBLIC";
+    shop.ground.run(carts).await;
+    let orders = "[schemas.shop.tables.orders]\nfrom = 'public.carts'\nid = 'cart'\nstatus = 'state'\npaid = ['paid']";
+    assert!(
+        check(&shop.machine(orders), 1)["alarms"]
+            .to_string()
+            .contains("shop/P6")
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_consoles_report_runs_a_rule_that_is_not_due() {
+    let mut shop = Shop::open().await;
+    let rule = NO_FAILURES.replace("30s", "300s");
+    let place = shop
+        .machine("[rules]\nfolder = '.'")
+        .file("no_failures.sql", &rule);
+    let mut console = place.console().size(120, 40).start();
+    console.wait_for("compared");
+    shop.row(11, "", "failed", 10).await;
+    console.press(crate::support::keys::Key::Char('e'));
+    console.wait_for("Rule T1");
+}

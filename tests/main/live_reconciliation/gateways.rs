@@ -269,7 +269,8 @@ async fn without_a_list_each_row_is_asked_about_and_final_answers_are_kept() {
     assert_eq!(summary.status, LiveReconciliationStatus::Compared);
     assert_eq!(findings(&summary), ["t2 not_recorded", "t4 charged_back"]);
     assert_eq!(summary.not_covered, [ReconciliationBlindSpot::NoList]);
-    assert_eq!(shop.count_abandoned().await, 3);
+    // Midtrans does not find a payment by DANA, so only the expired one is known to be abandoned.
+    assert_eq!(shop.count_abandoned().await, 1);
 
     shop.server.take_requests();
     assert_eq!(found(&mut shop.reconciler, 300).await, findings(&summary));

@@ -22,6 +22,15 @@ fn stripe(request: &Request) -> Response {
     });
     if request.path == "/v1/payment_intents/pi_1" {
         (200, intent)
+    } else if request.path == "/v1/charges"
+        && request.query.get("created[gte]") <= Some("1764532800")
+        && request.query.get("created[lte]") >= Some("1764532800")
+    {
+        let charge = json!({
+            "id": "ch_1", "object": "charge", "status": "succeeded", "amount": 1990, "amount_captured": 1990, "captured": true,
+            "currency": "usd", "livemode": false, "created": 1_764_532_800, "metadata": {}, "payment_intent": "pi_1",
+        });
+        (200, json!({"data": [charge], "has_more": false}))
     } else {
         (200, json!({"data": [], "has_more": false}))
     }

@@ -95,7 +95,9 @@ async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
             .await
             .contains("vn2 paid 14836002, vn3 unknown")
     );
-    for request in gateway.take_requests() {
+    let mut requests = gateway.take_requests();
+    requests.retain(|request| !request.path.starts_with("/v")); // PayPal is searched too
+    for request in requests {
         assert_eq!(request.method, "POST");
         assert_eq!(request.path, "/merchant_webapi/api/transaction");
         let body: serde_json::Value = request.body.parse().unwrap();
@@ -108,15 +110,12 @@ async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_paypal_payment_is_looked_up_resumed_and_explained() {
     let (mut shop, gateway, place) = Box::pin(shop()).await;
-    let before = [
-        "We found your payment. It was charged once, USD 19.90",
-        "Chúng tôi đã tìm thấy khoản thanh toán của quý khách. Tiền chỉ bị trừ một lần, 19,90",
+    // PayPal's list is three hours behind, so no reply denies a second charge.
+    let found = [
+        "We found your payment of USD 19.90",
+        "Chúng tôi đã tìm thấy khoản thanh toán của quý khách, 19,90",
     ];
-    let after = [
-        "You were charged once, USD 19.90",
-        "Quý khách chỉ bị trừ tiền một lần, 19,90",
-    ];
-    finish(&place, "pp2", "US-202", before, after);
+    finish(&place, "pp2", "US-202", found, found);
     assert!(
         payment_rows(&mut shop)
             .await
@@ -167,14 +166,14 @@ async fn a_decline_ends_a_payment_and_an_unprovable_absence_is_escalated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wrong_credentials_give_the_providers_message_and_no_verdict() {
+async fn wrong_credentials_give_the_providers_code_and_no_verdict() {
     let (_shop, _gateway, place) = Box::pin(shop()).await;
     let place = place
         .with("HASH", "WRONG0001")
         .with("UNSTUCK_PAYPAL_SECRET", "WRONG0002");
     for (order, message) in [
-        ("DH-102", "Invalid Checksum (code 97)"),
-        ("US-202", "Client Authentication failed"),
+        ("DH-102", "(code 97)"),
+        ("US-202", "the login failed with 401"),
     ] {
         let ran = place.run(&["triage", order, "--lookup", "--json"]);
         assert_eq!(ran.json()["lookup"]["outcome"], "unreachable", "{ran:?}");

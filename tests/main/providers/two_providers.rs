@@ -8,8 +8,8 @@ use crate::support::keyed_service::{KeyedService, RETRIED, SENT};
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
 /// Returns the service, and a second provider at which none of its rows says that it was charged.
-async fn with_second_provider() -> (KeyedService, Stripe) {
-    let service = KeyedService::start(RETRIED).await;
+pub(crate) async fn with_second_provider(finish: &str) -> (KeyedService, Stripe) {
+    let service = KeyedService::start(finish).await;
     let wallet = Stripe::start().await;
     let file = service.place.path().join("unstuck.toml");
     let mapped = "provider_ref = \"stripe_id\"\n";
@@ -41,7 +41,7 @@ fn verdict(place: &Place, order: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_counts_the_charge_at_the_other_provider() {
-    let (service, wallet) = with_second_provider().await;
+    let (service, wallet) = with_second_provider(RETRIED).await;
     service.strand(&["open"], SENT).await;
     charge(&wallet, "open");
     charge(&wallet, "old1");
@@ -55,7 +55,7 @@ async fn a_ticket_counts_the_charge_at_the_other_provider() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_charge_at_the_other_provider_stops_a_retry_and_a_none() {
-    let (service, wallet) = with_second_provider().await;
+    let (service, wallet) = with_second_provider(RETRIED).await;
     service.strand(&["charged", "unsent"], SENT).await;
     charge(&wallet, "charged");
 

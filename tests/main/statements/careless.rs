@@ -5,9 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::TimeDelta;
 use fastrand::Rng;
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::main::providers::two_providers::with_second_provider;
 use crate::support::acquirer::{AcquirerService, BY_ID, WITH_ZONE, plan_of};
+use crate::support::keyed_service::SENT;
+use crate::support::stripe::{intent, seconds_ago, with_fields};
 use crate::support::team::setting;
 
 const ROUNDS: usize = 3;
@@ -118,4 +121,104 @@ async fn no_payment_fails_beside_a_charge_that_was_read_and_every_later_charge_i
         failures > 0 && pairs > 0,
         "{failures} failures, {pairs} pairs"
     );
+}
+
+/// Returns the statement that a plan proposes for each payment.
+fn proposals(plan: &Value) -> BTreeMap<String, String> {
+    let proposal = |step: &Value| {
+        let statement = step["proposed_statement"].as_str()?;
+        Some((step["payment"].as_str()?.to_owned(), statement.to_owned()))
+    };
+    plan["steps"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter_map(proposal)
+        .collect()
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    NotSent,
+    Charged,
+    Surcharged,
+    ChargedAtOtherProvider,
+    /// The service has taken the timeout of a successful charge for a decline.
+    FailedAlthoughCharged,
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_proposal_is_false_at_one_price() {
+    use Fate::{Charged, ChargedAtOtherProvider, FailedAlthoughCharged, NotSent, Surcharged};
+    let fates = [
+        NotSent,
+        Charged,
+        Surcharged,
+        ChargedAtOtherProvider,
+        FailedAlthoughCharged,
+    ];
+    let mut accepted = 0;
+    for seed in 0..setting("UNSTUCK_STATEMENT_SEEDS", 5) {
+        let mut random = Rng::with_seed(seed);
+        let (service, wallet) = with_second_provider("").await;
+        service
+            .sql("REVOKE EXECUTE ON FUNCTION unstuck.recoverer_take FROM unstuck_recoverer")
+            .await;
+        // Each fate comes alone first, because any other unrecorded charge would stop a false `none` too.
+        let alone = fates.get(usize::try_from(seed).unwrap());
+        let mut truth = BTreeMap::new();
+        for (name, fate) in [("a", Some(&NotSent)), ("b", alone)] {
+            let fate = *fate.unwrap_or_else(|| random.choice(&fates).unwrap());
+            service.strand(&[name], SENT).await;
+            let cents = if fate == Surcharged { 2_575 } else { 2_500 };
+            let fields =
+                json!({ "created": seconds_ago(2_398 - random.i64(0..600)), "metadata": {} });
+            let charge = with_fields(intent(name, cents, "succeeded"), &fields);
+            match fate {
+                NotSent => {}
+                ChargedAtOtherProvider => wallet.add(charge),
+                Charged | Surcharged | FailedAlthoughCharged => service.stripe().add(charge),
+            }
+            if fate == FailedAlthoughCharged {
+                service.sql(&format!(
+                    "UPDATE payments SET status = 'failed' WHERE id = 'pay_{name}'; UPDATE requests SET state = 'finished', code = 402 WHERE key = '{name}'"
+                )).await;
+            }
+            let right = if fate == NotSent {
+                "none".to_owned()
+            } else {
+                format!("pi_{name}")
+            };
+            truth.insert(format!("pay_{name}"), right);
+        }
+        for (payment, statement) in proposals(&service.json(&["resume", "--all"])) {
+            assert_eq!(statement, truth[&payment], "seed {seed}: {payment}");
+            accepted += 1;
+        }
+    }
+    assert!(accepted > 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_proposal_is_false_beside_a_partial_export() {
+    for seed in 0..setting("UNSTUCK_STATEMENT_SEEDS", 2) {
+        let service = AcquirerService::start(BY_ID).await;
+        service.load_export(WITH_ZONE, 0);
+        let truth = strand(&service, &mut Rng::with_seed(seed)).await;
+        let plan = service.place.run(&["resume", "--all", "--json"]).json();
+        assert_eq!(
+            plan["steps"].as_array().unwrap().len(),
+            truth.len(),
+            "{plan}"
+        );
+        for (payment, statement) in proposals(&plan) {
+            let (_, is_charged) = truth[&payment.parse().unwrap()];
+            let right = if is_charged {
+                format!("tx_{payment}")
+            } else {
+                "none".to_owned()
+            };
+            assert_eq!(statement, right, "seed {seed}");
+        }
+    }
 }

@@ -125,6 +125,8 @@ async fn an_export_contradicts_a_wrong_none_which_is_put_right_although_correcti
     assert_eq!(check.code, 2, "{check:?}");
     assert_says(&check, "stated, not confirmed");
     assert_says(&check, "payment 4");
+    let ticket = ["triage", "4", "--scope", "payment", "--lookup"];
+    assert_says(&service.place.run(&ticket), "tx_4");
 
     service.carry_out(&service.state("4,tx_4"));
     assert_eq!(service.rows().await, ["4 paid tx_4", "5 failed"]);
@@ -156,8 +158,15 @@ async fn the_table_takes_suggestions_checks_a_pasted_column_and_keeps_it_after_e
     };
     open(&mut console);
     console.wait_for("tx_4 +1s +nearest");
+    // Amount and time are no proposal, so a line takes a key of its own.
     console.press(Key::Ctrl('p'));
-    console.wait_for("tx_7 +1s +accepted");
+    for key in [Key::Tab, Key::Tab, Key::Tab, Key::Ctrl('n')] {
+        console.press(key);
+    }
+    console.wait_for("tx_4 +1s +nearest(?s).*tx_7_? +1s +accepted");
+    for _ in 0..3 {
+        console.press(Key::Up);
+    }
     console.paste("tx_5\ntx_4\nnone\n");
     console.wait_for("tx_4 +-39s +unusual");
     console.press(Key::Escape);

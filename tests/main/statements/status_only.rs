@@ -38,3 +38,27 @@ async fn a_status_is_not_enough_until_paid_payments_have_shown_what_it_means() {
     let planned = service.place.run(&["resume", "--all", "--json"]);
     assert_step(&steps(&planned)[&4], "refuse", "shows no amount");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stated_none_is_asked_about_in_every_comparison() {
+    let service = AcquirerService::start(STATUS_ONLY).await;
+    service.strand(4, 4000).await;
+    service.carry_out(&service.state("4,none"));
+    assert_eq!(service.place.run(&["check", "--audit"]).code, 0);
+    service.charge(4, 4000, &json!({}));
+    assert_eq!(service.place.run(&["check", "--audit"]).code, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_payment_that_only_a_search_has_not_found_is_not_called_abandoned() {
+    for (consistency, kind) in [("strong", "abandoned"), ("search", "unproven")] {
+        let service = AcquirerService::start(&STATUS_ONLY.replace("strong", consistency)).await;
+        service.strand(4, 4000).await;
+        let check = service.place.run(&["check", "--json"]);
+        assert_eq!(
+            (check.code, &check.json()["not_at_risk"][kind]),
+            (0, &json!(1)),
+            "{check:?}"
+        );
+    }
+}

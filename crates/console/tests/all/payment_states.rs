@@ -60,6 +60,7 @@ fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
         at: of.created_at,
         detail: "its payment is not recorded as paid".to_owned(),
         dashboard: None,
+        is_renewal: false,
     }
 }
 

@@ -17,11 +17,19 @@ const MAX_TEST_LOOK_UPS_WITHOUT_CHARGE_ID: usize = 2;
 impl ReconciliationWorker<'_> {
     pub(super) async fn read_unpaid_rows(
         &mut self,
-        selections: [PaymentRowSelection; 2],
+        mut selections: [PaymentRowSelection; 2],
         round: &mut ReconciliationRound<'_>,
     ) {
-        round
-            .queue_lookups_for_unpaid_payments(&self.select_payments_to_look_up(&selections).await);
+        let statements = self.databases.applied_statements().await;
+        // A payment from before the window is still watched if its `none` was stated since.
+        let [recent, older] = &mut selections;
+        let watched = statements.iter().flatten().filter_map(|one| one.watched);
+        for period in watched.filter(|period| period.to > older.window.to) {
+            recent.window.from = recent.window.from.min(period.from);
+        }
+        older.window.to = recent.window.from;
+        let rows = self.select_payments_to_look_up(&selections).await;
+        round.queue_lookups_for_unpaid_payments(&rows, &statements);
     }
 
     async fn select_payments_to_look_up(
@@ -179,7 +187,7 @@ impl ReconciliationWorker<'_> {
             {
                 RowLookupResponse::UnknownId
             }
-            LookupOutcome::NotFound { .. } => RowLookupResponse::Nothing,
+            LookupOutcome::NotFound { absence, .. } => RowLookupResponse::Nothing(absence),
         }
     }
 }

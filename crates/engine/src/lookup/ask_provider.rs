@@ -103,6 +103,7 @@ impl BatchLookup<'_> {
         let coverage = self.coverage(&found);
         // A ticket still shows what was found. A change has to wait.
         if self.mode.is_fresh()
+            && self.mode.purpose != LookupPurpose::Rehearsal
             && let Some(why) = self.why_list_is_missing(&found)
         {
             found.evidence.mark_incomplete(&why);

@@ -178,7 +178,9 @@ impl Reader<'_> {
         });
         let is_named = !own.orders.is_empty()
             || (is_unclaimed && (charge.order.is_some() || charge.reference.is_some()));
-        if own.rows.is_empty() && !(is_named && self.account.scope.filter.accepts(&read.fields)) {
+        if own.rows.is_empty()
+            && !(is_named && self.account.scope.filter.accepts(charge, &read.fields))
+        {
             return Ok(PurchaseOfEvent::Accounted);
         }
         let purchase = PurchaseOfEvent::judge(

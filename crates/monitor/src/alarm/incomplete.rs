@@ -56,6 +56,19 @@ pub(super) fn incomplete_data_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
             ..Alarm::new("not_compared", Level::NotKnown, what, next)
         });
     }
+    if let Some(count) = open
+        .map(|open| open.unusually_unproven)
+        .filter(|count| *count > 0)
+    {
+        let what = format!(
+            "The provider finds no charge for {count} open payments, which is far more than usual and proves nothing"
+        );
+        let next = "Look for the newest in the provider's portal. They are listed by: unstuck list unknown";
+        alarms.push(Alarm {
+            count,
+            ..Alarm::new("unproven", Level::NotKnown, what, next)
+        });
+    }
     let unanswered = snapshot.failed_queries();
     if let Some((what, why)) = unanswered.first() {
         let more = match unanswered.len().saturating_sub(1) {

@@ -4,6 +4,7 @@
 use super::{Alarm, Consequence, Level};
 use crate::snapshot::Snapshot;
 use payments::finding::FindingKind;
+use payments::policy::ChargeFilter;
 use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::{RuleReport, RuleState, Severity};
 
@@ -68,6 +69,9 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 if report.rule.id == FindingKind::NotRecorded.rule_id() {
                     mention_foreign_charges(&mut alarm, snapshot);
                 }
+                if report.rule.id == FindingKind::Undecided.rule_id() {
+                    mention_renewals(&mut alarm, snapshot);
+                }
                 alarms.push(alarm);
             }
         }
@@ -122,6 +126,19 @@ fn mention_foreign_charges(alarm: &mut Alarm, snapshot: &Snapshot) {
             "See rule P1 in tab 5, and check in the provider's dashboard whose each charge is.",
         );
     }
+}
+
+fn mention_renewals(alarm: &mut Alarm, snapshot: &Snapshot) {
+    let renewals = snapshot.open_findings().filter(|found| found.is_renewal);
+    if u64::try_from(renewals.count()) != Ok(alarm.count) {
+        return;
+    }
+    let line = ChargeFilter::WITHOUT_RENEWALS;
+    alarm.what = format!("No renewal has a payment row ({} found)", alarm.count);
+    alarm.next = "See rule P8 in tab 5.".to_owned();
+    alarm.consequence = Some(Consequence::Other(format!(
+        "If your service records none, write {line} under [policy]."
+    )));
 }
 
 /// Returns a summary of a rule's violations, and a sentence about the money affected.

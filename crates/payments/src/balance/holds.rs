@@ -8,7 +8,7 @@ use super::limits::HOLD_EXPIRY_WARNING;
 use super::{Discrepancy, Entry, Ledger, Row};
 use crate::evidence::ChargeStatusClass;
 use crate::finding::FindingKind;
-use crate::record::{PaymentRowState, UncapturedOrderState};
+use crate::record::{OrderState, PaymentRowState, UncapturedOrderState};
 use crate::time::format_timestamp;
 
 #[derive(Clone, Copy)]
@@ -62,6 +62,10 @@ impl Ledger<'_> {
             "the order is paid, but this hold still reserves money".to_owned()
         } else if row.is_none() && order.has_only_failed_rows {
             "every payment of the order has failed, but this hold still reserves money".to_owned()
+        } else if row.is_some_and(Row::is_only_a_charge)
+            && self.purchase.order_state == OrderState::Waiting
+        {
+            "money is held for an unpaid order that has no payment row".to_owned()
         } else {
             return None;
         };

@@ -69,7 +69,7 @@ impl Evidence {
         for charge in observed {
             let fields = charge.details.fields.take();
             charge.details.is_foreign = charge.is_matched_only_by_amount_and_time()
-                && fields.is_some_and(|fields| !filter.accepts(&fields));
+                && fields.is_some_and(|fields| !filter.accepts(charge, &fields));
         }
     }
 

@@ -102,6 +102,9 @@ pub struct ChargeDetails {
     /// The provider's invoice that the charge pays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invoice: Option<ProviderRef>,
+    /// Whether the provider has made the charge for an invoice, without a checkout in the shop.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_renewal: bool,
     /// Whether the money went to the customer, so that there is nothing to refund.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_payout: bool,

@@ -9,6 +9,8 @@ use crate::time::{Instant, Seconds, format_timestamp};
 /// The longest time by which a charge may precede the earliest database row of its order.
 pub(super) const MAX_CHARGE_TIME_BEFORE_ORDER: Seconds = Seconds(3_600);
 
+const USUAL_INDEX_DELAY: Seconds = Seconds(600);
+
 /// The name of the step in a provider lookup that records the search for the order's other charges.
 const ORDER_SEARCH_STEP_NAME: &str = "the order's other charges";
 
@@ -66,6 +68,11 @@ impl AbsenceProof {
     /// Returns the time up to which the proof holds, unless that is the time of the lookup.
     pub fn holds_until(&self) -> Option<Instant> {
         self.unlisted_after.or(self.listed_until())
+    }
+
+    /// Whether the proof lacks more than the few minutes that any index needs.
+    pub fn is_behind(&self) -> bool {
+        self.unlisted_after.is_some() || self.lag > USUAL_INDEX_DELAY
     }
 
     /// Returns the end of the period, if the provider shows new charges late.

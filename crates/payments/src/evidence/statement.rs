@@ -181,6 +181,9 @@ pub struct AppliedStatement {
     /// Whether the newest stored lookup shows a checkout that can still be paid.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_checkout: bool,
+    /// An unrecorded charge of a loaded report that a `none` may have denied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub denied_charge: Option<ProviderRef>,
 }
 
 impl AppliedStatement {

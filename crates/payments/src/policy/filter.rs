@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::ObservedCharge;
 use crate::fingerprint::join_length_prefixed;
 use crate::links::ChargeMetadataFields;
 
@@ -26,6 +27,9 @@ pub struct ChargeFilter {
 }
 
 impl ChargeFilter {
+    /// The line of `[policy]` for a shop that keeps no rows for renewals.
+    pub const WITHOUT_RENEWALS: &str = r#"compare_except = { renewal = "true" }"#;
+
     /// Returns a text that changes only when the charge filter does.
     pub fn fingerprint_text(&self) -> String {
         join_length_prefixed([&self.only, &self.except].map(|patterns| {
@@ -36,9 +40,13 @@ impl ChargeFilter {
         }))
     }
 
-    pub fn accepts(&self, fields: &ChargeMetadataFields) -> bool {
+    pub fn accepts(&self, charge: &ObservedCharge, fields: &ChargeMetadataFields) -> bool {
         let matches = |(field, patterns): (&String, &Vec<String>)| {
-            fields.get(field).is_some_and(|value| {
+            let value = match field.as_str() {
+                "renewal" => charge.details.is_renewal.then_some("true"),
+                other => fields.get(other).map(String::as_str),
+            };
+            value.is_some_and(|value| {
                 patterns
                     .iter()
                     .any(|pattern| match pattern.strip_suffix('*') {

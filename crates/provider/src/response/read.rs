@@ -127,6 +127,8 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
         && adapter.is_stripe()
     {
         charge.details.origin = stripe_origin(json);
+        charge.details.is_renewal = charge.details.invoice.is_some()
+            && json.member_text("description") != Some("Subscription creation");
     }
     let needs_capture_time = matches!(whole, Ok((_, HoldRelease::Assumed)));
     let is_incomplete = (object.follow_up.is_some() && class == ChargeStatusClass::Succeeded)

@@ -41,7 +41,9 @@ impl ReadOnlyHttpClient {
         }
         let is_of_code = |sign: char| sign.is_ascii_alphanumeric() || "_-.".contains(sign);
         match code.map(|code| self.redact_secrets(code)) {
-            Some(code) if code.len() <= MAX_CODE_CHARS && code.chars().all(is_of_code) => {
+            Some(code)
+                if (1..=MAX_CODE_CHARS).contains(&code.len()) && code.chars().all(is_of_code) =>
+            {
                 format!(" (code {code})")
             }
             Some(_) | None => String::new(),

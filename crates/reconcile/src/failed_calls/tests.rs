@@ -107,3 +107,22 @@ fn customers_who_leave_at_random_rarely_look_like_an_outage() {
         assert!(alarmed <= 3, "{alarmed} of 100 shops at {per_mille}");
     }
 }
+
+#[test]
+fn a_rise_is_unusual_also_where_customers_often_leave() {
+    let usual = "o..o.o...".repeat(20);
+    for (newest, is_unusual) in [
+        ("", false),
+        ("ooo", false),
+        ("o.o.oo..o.o.", false),
+        ("oooooooooooooooo", true),
+        ("oooooo.ooooooo.oooooo.ooooo....", true),
+    ] {
+        let rows = rows_of(&format!("{usual}{newest}"));
+        assert_eq!(
+            has_unusual_rise(&rows, &ShownAttempts::default()),
+            is_unusual,
+            "{newest}"
+        );
+    }
+}

@@ -13,7 +13,7 @@ use crate::rows::{DatabaseRowMatches, PaymentRow};
 use crate::state::ReconciliationFailure;
 use crate::tracked::{ChargeId, Custody, TrackedCharge};
 use payments::balance::is_offline_payment_method;
-use payments::evidence::ObservedCharge;
+use payments::evidence::{AppliedStatement, ObservedCharge};
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;
 use payments::time::Instant;
@@ -109,7 +109,11 @@ impl ReconciliationRound<'_> {
     }
 
     /// Queues the unpaid rows that are due for a provider lookup, beginning with those that were never looked up.
-    pub fn queue_lookups_for_unpaid_payments(&mut self, databases: &[Option<Vec<PaymentRow>>]) {
+    pub fn queue_lookups_for_unpaid_payments(
+        &mut self,
+        databases: &[Option<Vec<PaymentRow>>],
+        statements: &[Vec<AppliedStatement>],
+    ) {
         for (database, rows) in databases.iter().enumerate() {
             let Some(rows) = rows else {
                 self.is_stalled = true;
@@ -136,8 +140,15 @@ impl ReconciliationRound<'_> {
             self.due_rows.extend(own);
         }
         let asked = &self.state.asked_rows;
+        let is_watched = |one: &PaymentRowToLookUp| {
+            let mut stated = statements.get(one.database).into_iter().flatten();
+            stated.any(|stated| {
+                stated.payment.as_ref() == Some(&one.row.payment)
+                    && stated.is_unconfirmed(asked.last_lookup_time(one))
+            })
+        };
         self.due_rows
-            .retain(|one| asked.is_lookup_due(one, self.scope, self.now));
+            .retain(|one| asked.is_lookup_due(one, self.scope, self.now) || is_watched(one));
         self.due_rows.sort_by_key(|one| asked.last_lookup_time(one));
     }
 
@@ -198,7 +209,7 @@ impl ReconciliationRound<'_> {
             let is_recent = row.created_at >= self.comparison_window().from;
             match response {
                 RowLookupResponse::Charges(charges) => self.track_charges_of_row(row, charges),
-                RowLookupResponse::Nothing | RowLookupResponse::UnknownId
+                RowLookupResponse::Nothing(_) | RowLookupResponse::UnknownId
                     if row.was_paid() && is_recent =>
                 {
                     if let Some(id) = row.provider_ref.clone() {
@@ -214,7 +225,7 @@ impl ReconciliationRound<'_> {
                         kind: ListFailureKind::Unavailable,
                     });
                 }
-                RowLookupResponse::Nothing
+                RowLookupResponse::Nothing(_)
                 | RowLookupResponse::UnknownId
                 | RowLookupResponse::NotAsked
                 | RowLookupResponse::Failed(_) => {}

@@ -9,6 +9,7 @@ use super::{
 use crate::ListFailure;
 use crate::accounts::ListPosition;
 use crate::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
+use crate::comparison::Renewals;
 use crate::coverage::CoveredTimeIntervals;
 use crate::list_check::{ListCompletenessCheck, charge_id_and_aliases};
 use crate::periods::{LateCharge, PaidRowChecksum, Period, Standing};
@@ -141,12 +142,17 @@ impl ReconciliationRound<'_> {
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
             let is_wanted = self.is_wanted(&listed, account);
+            let is_accepted = self.scope.filter.accepts(&listed.charge, &listed.fields);
             let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
             if purpose == ChargeListingPurpose::Compare {
                 self.note_compared(&charge, &owner);
             }
             let is_stored = matches!(&owner, ChargeAttribution::Purchase(owned) if owned.best.tie == RowMatchStrength::Stored);
-            let is_accepted = self.scope.filter.accepts(&listed.fields);
+            let has_paid_row = matches!(&owner, ChargeAttribution::SomePaidRow)
+                || matches!(&owner, ChargeAttribution::Purchase(owned) if owned.best.row.was_paid());
+            if has_paid_row && charge.charge.details.is_renewal {
+                self.state.renewals = Renewals::Recorded;
+            }
             charge.is_filtered = !is_wanted;
             self.state.evidence.keep_or_remove_charge(&charge, &owner);
             self.listed_ours += usize::from(matches!(

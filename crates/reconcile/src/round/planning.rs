@@ -16,7 +16,7 @@ use crate::periods::{CHARGES_PER_PAGE, Standing};
 use crate::state::RemainingReconciliationWork;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
-use payments::time::Seconds;
+use payments::time::{Instant, Seconds};
 
 /// A window with at most this many pages for each account is listed in every round.
 const MAX_PAGES_TO_ALWAYS_LIST: usize = 2;
@@ -94,9 +94,12 @@ impl ReconciliationRound<'_> {
         }
         if self.stage == Stage::OpenRows {
             self.stage = Stage::Older;
-            return Some(ReconciliationStep::ReadOpenRows(
-                self.comparison_window().from,
-            ));
+            let since = if self.scope.capabilities.lists_partial_charge_data() {
+                Instant::UNIX_EPOCH
+            } else {
+                self.comparison_window().from
+            };
+            return Some(ReconciliationStep::ReadOpenRows(since));
         }
         let required = self.next_required_listing().filter(|_| !self.is_stalled);
         let reads_changes =

@@ -190,7 +190,7 @@ impl ReconciliationRound<'_> {
         listed: &ListedCharge,
         account: Option<&ProviderAccount>,
     ) -> bool {
-        self.scope.filter.accepts(&listed.fields)
+        self.scope.filter.accepts(&listed.charge, &listed.fields)
             && !self.is_outside_platform_sales(&listed.charge, account)
     }
 

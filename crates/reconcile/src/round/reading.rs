@@ -162,8 +162,12 @@ impl ReconciliationRound<'_> {
             .filter(|one| {
                 self.cached_charge_state(&one.id).is_none() && !self.state.is_tracked(&one.id)
             });
-        let open = open.take(MAX_OPEN_PAYMENT_FETCHES_PER_ROUND.max(unlisted));
         self.optional = open.collect();
+        // An abridged list does not show the ids that rows store, so each row has to be read.
+        if !self.scope.capabilities.lists_partial_charge_data() {
+            self.optional
+                .truncate(MAX_OPEN_PAYMENT_FETCHES_PER_ROUND.max(unlisted));
+        }
         self.queue_refetches();
     }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CachedChargeIdLookup, LiveReconciliationSettings, ReconciliationState};
 use crate::accounts::AccountProgress;
-use crate::failed_calls::{ChargelessRow, find_failed_calls};
+use crate::failed_calls::{ChargelessRow, find_failed_calls, has_unusual_rise};
 use crate::open_payments::{
     AbandonedPeriod, HarmlessOpenPaymentCriteria, UnmatchedChargeAmountAndTime,
 };
@@ -51,11 +51,16 @@ impl ReconciliationState {
         let mut shown = self.evidence.unpaid_attempts(database, now);
         shown
             .payments
-            .extend(self.asked_rows.payments_with_charge(database).cloned());
+            .extend(self.asked_rows.payments_with_charge(database));
         let known = self.failed_calls.remove(&database).unwrap_or_default();
         let failed = find_failed_calls(rows, &shown, &known);
         if !failed.is_empty() {
             self.failed_calls.insert(database, failed);
+        }
+        if has_unusual_rise(rows, &shown) {
+            self.unusual_rises.insert(database);
+        } else {
+            self.unusual_rises.remove(&database);
         }
     }
 
@@ -90,11 +95,14 @@ impl ReconciliationState {
         // While the mapping may lack a table, a charge without a row is NOT KNOWN, and puts no open payment at risk.
         let is_undecided = |one: &TrackedCharge| {
             let kind = one.finding.as_ref().map(|finding| finding.kind);
-            one.purchase.is_none() && kind == Some(FindingKind::Undecided)
+            one.purchase.is_none()
+                && (kind == Some(FindingKind::Undecided) || self.renewals.leaves_open(&one.charge))
         };
-        let may_lack_table = self.tracked.values().any(|charge| is_undecided(charge));
+        let mut tracked = self.tracked.values();
+        let may_lack_table = tracked.any(|one| is_undecided(one) && !one.charge.details.is_renewal);
         let is_old_and_unattributed = |one: &TrackedCharge| {
             !may_lack_table
+                && !is_undecided(one)
                 && one.purchase.is_none()
                 && one.finding.is_none()
                 && (one.has_unrefunded_amount() || one.may_still_take_money())
@@ -130,6 +138,8 @@ impl ReconciliationState {
         };
         if scope.capabilities.list.is_none() {
             open.unpaid_payments = self.asked_rows.unpaid_payments(database);
+            open.unproven = self.asked_rows.unproven_payments(database);
+            open.has_unusually_many_unproven = self.unusual_rises.contains(&database);
         } else if self.is_calibration_confirmed()
             && self.list_check.first_missing_charge().is_none()
         {
@@ -137,6 +147,11 @@ impl ReconciliationState {
             let periods = self.abandoned_periods(unfinished);
             let own = methods().filter(|one| self.is_payment_method_of_provider(scope, one));
             open.methods = own.map(|method| (method, periods.clone())).collect();
+            if scope.capabilities.lists_partial_charge_data() {
+                let all = self.resolved.iter();
+                let forgotten = all.filter(|(_, one)| one.class == ChargeStatusClass::Unrecognised);
+                open.forgotten_ids = forgotten.map(|(id, _)| id.to_string()).collect();
+            }
         }
         for one in self.tracked.values() {
             let payments = one.may_pay.iter().cloned();

@@ -7,7 +7,10 @@ use crate::periods::{Archive, PaidRowChecksum};
 use crate::round::CHARGE_LISTING_OVERLAP;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
-use payments::time::Instant;
+use payments::time::{Instant, Seconds};
+
+/// How far before the window a renewal with a row is looked for, while none is known.
+const BILLING_PERIOD: Seconds = Seconds(31 * 86_400);
 
 impl ReconciliationState {
     pub(crate) fn progress_of(
@@ -118,11 +121,16 @@ impl ReconciliationState {
             return Vec::new();
         };
         let evicted = self.evidence.unattributed_charges_evicted_until();
+        let last_renewals = (self.findings().any(|finding| finding.is_renewal))
+            .then(|| BILLING_PERIOD.before(scope.comparison_window(now).from));
         let gap = |account: Option<ProviderAccount>| {
             let own = self.groups.iter().filter(|group| {
                 group.account == account && self.is_payment_method_of_provider(scope, &group.method)
             });
-            let oldest = own.filter_map(|group| group.oldest_unfinished).min()?;
+            let oldest = own
+                .filter_map(|group| group.oldest_unfinished)
+                .chain(last_renewals)
+                .min()?;
             let history = TimeWindow {
                 from: CHARGE_LISTING_OVERLAP
                     .before(oldest)

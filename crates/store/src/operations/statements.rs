@@ -43,12 +43,13 @@ struct StatementRow {
     money: Option<Money>,
     late_until: Option<Instant>,
     has_checkout: bool,
+    denied_charge: Option<ProviderRef>,
 }
 
 rows! {
     StatementRow {
         id: "key", provider, at, operator, reason, charge, period, reports, payment: "payment_id", money: "amount",
-        late_until, has_checkout
+        late_until, has_checkout, denied_charge
     }
 }
 
@@ -82,6 +83,7 @@ impl From<StatementRow> for AppliedStatement {
                 to: row.late_until.unwrap_or(period.to),
             }),
             has_checkout: row.has_checkout,
+            denied_charge: row.denied_charge,
             payment: row.payment,
             money: row.money,
             id: row.id,

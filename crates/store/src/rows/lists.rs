@@ -17,6 +17,8 @@ enum HealthSignalRowKind {
     /// The row counts stuck idempotency records, leaving out those whose payment has an unknown outcome.
     StuckOnly,
     Abandoned,
+    Unproven,
+    UnusuallyUnproven,
     Processing,
     Offline,
     Acknowledged,
@@ -43,6 +45,8 @@ impl Field for HealthSignalCountRow {
             "failed_call" => HealthSignalRowKind::FailedCall,
             "stuck_only" => HealthSignalRowKind::StuckOnly,
             "abandoned" => HealthSignalRowKind::Abandoned,
+            "unproven" => HealthSignalRowKind::Unproven,
+            "unusually_unproven" => HealthSignalRowKind::UnusuallyUnproven,
             "processing" => HealthSignalRowKind::Processing,
             "offline" => HealthSignalRowKind::Offline,
             "acknowledged" => HealthSignalRowKind::Acknowledged,
@@ -153,6 +157,8 @@ pub(crate) fn count_payments_not_at_risk(
         abandoned_money: of(HealthSignalRowKind::Abandoned)
             .filter_map(|line| line.money.clone())
             .collect(),
+        unproven: count(HealthSignalRowKind::Unproven),
+        unusually_unproven: count(HealthSignalRowKind::UnusuallyUnproven),
         processing: count(HealthSignalRowKind::Processing),
         offline: count(HealthSignalRowKind::Offline),
         acknowledged: count(HealthSignalRowKind::Acknowledged),

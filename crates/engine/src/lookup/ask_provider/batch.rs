@@ -35,8 +35,8 @@ pub(super) struct BatchLookup<'a> {
     pub learned: ProviderChargeCache,
     /// The reason why the provider's charges could not be listed for some periods.
     pub list_failure: Option<ReconciliationFailure>,
-    /// Whether the shop sells too much to list the hour by which a search may lag.
-    pub is_too_busy_for_backlog: bool,
+    /// The time from which the hour by which a search may lag is listed. A busy shop cannot list all of it.
+    pub backlog_start: Instant,
 }
 
 /// Does what every lookup begins with. The account keeps the results, so a caller may do this ahead.
@@ -71,7 +71,7 @@ impl<'a> BatchLookup<'a> {
             state,
             learned: ProviderChargeCache::default(),
             list_failure: None,
-            is_too_busy_for_backlog: false,
+            backlog_start: Instant::MIN_UTC,
         }
     }
 

@@ -25,6 +25,9 @@ const REHEARSED_PERIOD: Seconds = Seconds(6 * 3_600);
 /// The most sales that are listed for the hour by which a search may lag. This is fifty pages.
 const MAX_SALES_BEHIND_SEARCH: u64 = 5_000;
 
+/// A shop with more sales lists only the newest parts of that hour.
+const BACKLOG_PART: Seconds = Seconds(300);
+
 /// The number of paid payments that are used to test that the provider's search or charge list finds our charges.
 const CALIBRATION_SAMPLE_COUNT: usize = 2;
 
@@ -85,7 +88,7 @@ impl BatchLookup<'_> {
         listed.retain(|found| {
             found.newest_charges == NewestCharges::Wanted && !self.is_settled_history(found, newest)
         });
-        self.is_too_busy_for_backlog = self.has_too_long_backlog(&listed).await;
+        self.backlog_start = self.start_of_listable_backlog(&listed).await;
         for found in listed {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
@@ -144,8 +147,9 @@ impl BatchLookup<'_> {
         let mut periods = self
             .known
             .periods_to_list(&self.proof_request_after_lookup(found));
-        if !self.is_too_busy_for_backlog {
-            periods.extend(self.unlisted_backlog(found));
+        for gap in self.unlisted_backlog(found) {
+            let from = gap.from.max(self.backlog_start);
+            periods.extend((from < gap.to).then_some(TimeWindow { from, ..gap }));
         }
         periods
     }
@@ -157,15 +161,29 @@ impl BatchLookup<'_> {
         backlog.map_or_default(|backlog| self.known.periods_still_to_list(backlog, &request))
     }
 
-    async fn has_too_long_backlog(&self, all: &[&OwnCharges<'_>]) -> bool {
+    /// Returns the time from which the unlisted backlog has few enough sales to be listed.
+    async fn start_of_listable_backlog(&self, all: &[&OwnCharges<'_>]) -> Instant {
         let gaps = all.iter().flat_map(|found| self.unlisted_backlog(found));
-        let mut gaps = merge_touching_windows(gaps);
-        if gaps.is_empty() {
-            return false;
+        let mut parts = Vec::new();
+        for mut gap in merge_touching_windows(gaps).into_iter().rev() {
+            while gap.from < gap.to {
+                let to = BACKLOG_PART.after(gap.from).min(gap.to);
+                parts.push(TimeWindow { to, ..gap });
+                gap.from = to;
+            }
         }
-        gaps.reverse();
-        let sales = self.store.count_paid_payments(&gaps).await;
-        sales.unwrap_or_default().iter().sum::<u64>() > MAX_SALES_BEHIND_SEARCH
+        if parts.is_empty() {
+            return Instant::MIN_UTC;
+        }
+        let counts = self.store.count_paid_payments(&parts).await;
+        let mut sales = 0;
+        for (part, count) in parts.iter().zip(counts.unwrap_or_default()).rev() {
+            sales += count;
+            if sales > MAX_SALES_BEHIND_SEARCH {
+                return part.to;
+            }
+        }
+        Instant::MIN_UTC
     }
 
     /// Whether the provider has turned out to have no list by time.

@@ -33,7 +33,7 @@ async fn statuses_that_are_no_answer() {
         (201, "unexpected HTTP status"),
         (204, "unexpected HTTP status"),
         (206, "unexpected HTTP status"),
-        (400, "unexpected HTTP status"),
+        (400, "rejects the request"),
         (409, "unexpected HTTP status"),
     ] {
         let body = if status == 204 { "" } else { good.as_str() };

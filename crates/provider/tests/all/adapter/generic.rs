@@ -143,7 +143,10 @@ async fn a_rejected_filter_is_never_an_answer() {
     let evidence = look_up(&server, None, &without_ref()).await;
     assert_eq!(absence(&evidence), AbsenceCertainty::MayHaveMissed);
     let evidence = look_up(&server, None, &only_key()).await;
-    unreachable(&evidence, "rejects this filter (400: No such parameter)");
+    unreachable(
+        &evidence,
+        "rejects this filter (400: the provider rejects the request)",
+    );
     let evidence = look_up(
         &server,
         Some(LookUpFilterConsistency::Strong),

@@ -327,7 +327,7 @@ async fn what_was_found_stays_when_another_query_has_no_answer() {
         one(&evidence)
             .1
             .unwrap()
-            .contains("400: Search is not available for your account"),
+            .contains("400: the provider rejects the request"),
         "{evidence:?}"
     );
     unreachable(&ask(Vec::new(), Api::ListsDown, &record("a")).await, "500");

@@ -146,7 +146,7 @@ impl ReconciliationRound<'_> {
             };
             let has_answered = matches!(
                 response,
-                RowLookupResponse::Nothing | RowLookupResponse::Charges(_)
+                RowLookupResponse::Nothing(_) | RowLookupResponse::Charges(_)
             );
             if let Some(class) = found {
                 self.note_charge_of_row(id.id, class);

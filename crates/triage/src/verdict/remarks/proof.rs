@@ -160,19 +160,22 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     }
     let covered_until =
         doubts::order_searches(case, ticket.purchase).filter_map(|search| match search {
-            OrderChargeSearchCoverage::Complete(proof) => proof.holds_until(),
+            OrderChargeSearchCoverage::Complete(proof) => {
+                Some((proof.holds_until()?, proof.is_behind()))
+            }
             OrderChargeSearchCoverage::KnownAttempts
             | OrderChargeSearchCoverage::Incomplete { .. } => None,
         });
     if is_all_clear
         && !is_limited
-        && let Some(since) = covered_until.min()
+        && let Some((since, is_behind)) = covered_until.min()
     {
-        all.push(Remark::detail(format!(
+        let remark = Remark::detail(format!(
             "The provider shows new charges late, so an attempt after {} that our database does \
              not know would not be seen yet.",
             format_timestamp(since)
-        )).unsure());
+        ));
+        all.push(if is_behind { remark.unsure() } else { remark });
     }
     all
 }

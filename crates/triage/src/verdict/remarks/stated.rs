@@ -11,6 +11,12 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     let own: Vec<_> = rows.copied().filter_map(Payment::record_id).collect();
     let describe = |stated: &AppliedStatement| {
         let sentence = stated.sentence();
+        if let Some(charge) = &stated.denied_charge {
+            let doubt = format!(
+                "But a loaded report has the charge {charge} of that amount, which no row records."
+            );
+            return Remark::lead(format!("{sentence} {doubt}")).unsure();
+        }
         if case.rests_on_word_alone(stated) {
             return Remark::lead(format!("Stated, not confirmed: {sentence}")).unsure();
         }

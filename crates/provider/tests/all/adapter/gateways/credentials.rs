@@ -7,7 +7,7 @@ use serde_json::json;
 use payments::environment::LiveOrTestMode;
 use provider::{BUILT_IN_ADAPTERS, HttpProvider, built_in_adapter, read_adapter};
 
-use super::{SECRET, look_up, open, payment, serve};
+use super::{SECRET, open, payment, serve};
 use crate::adapter::server::{self, Server};
 use crate::adapter::{limits, unreachable};
 
@@ -48,8 +48,14 @@ async fn what_a_provider_repeats_of_the_credentials_is_hidden() {
     ] {
         let message = format!("rejected {}", secrets.join(" and "));
         let body = json!({"message": message, "error": {"description": message}});
-        let evidence = look_up(name, &payment(None), &[(route, 401, body)]).await;
-        unreachable(&evidence, "rejected <secret> and <secret>");
+        let server = serve(&[(route, 401, body)]).await;
+        let provider = open(name, "", &server);
+        unreachable(&provider.lookup(&payment(None)).await, "401");
+        let message = provider.last_error_message().unwrap();
+        assert!(
+            message.starts_with("rejected <secret> and <secret>"),
+            "{message}"
+        );
     }
 }
 
