@@ -1,5 +1,4 @@
--- Logs the run of `command`, `resend` or `retry_command` in [finish], which the console starts after it has stored a
--- decision to mark a payment as paid or to retry it.
+-- Logs the run of a command or of `resend` in [finish], which the console starts after it has stored a decision.
 --
 -- A call with the result `started` asks for permission to run. It is granted once per decision, to
 -- the database user that stored the decision, and only for the command in the decision's intent.
@@ -7,7 +6,8 @@
 -- decision, unless the rows agree with the decision. A command that timed out may have done its
 -- work, so the decision keeps waiting. So does one whose resend is `unconfirmed`.
 --
--- A retry may charge, so its start checks the rows again under their locks, and takes the decision. No recoverer gets it too.
+-- A retry may charge, and a failed payment lets its customer pay again, so their start checks the rows again under their locks, and
+-- takes the decision. No recoverer gets it too.
 CREATE OR REPLACE FUNCTION unstuck.do_command(o jsonb)
 RETURNS TABLE (outcome text, why text, log_id bigint, version text, read_back jsonb)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
@@ -25,14 +25,14 @@ BEGIN
     RETURN NEXT;
     RETURN;
   END IF;
-  IF reported = 'started' AND o ->> 'action' = 'hand_back' THEN
+  IF reported = 'started' AND o ->> 'action' <> 'adopt' THEN
     PERFORM unstuck.service_lock_rows(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'order_id');
   END IF;
   PERFORM unstuck.lock_log();
   PERFORM unstuck.close_decisions(o ->> 'scope', o ->> 'key');
   SELECT x.* INTO d FROM unstuck.decision x JOIN unstuck.action_log i ON i.id = x.intent_id
     WHERE x.scope = o ->> 'scope' AND x.key = o ->> 'key' AND x.plan_hash = o ->> 'plan_hash' AND x.carried_out_by = 'service'
-      AND (x.action = 'adopt' OR (x.action = 'hand_back' AND o ->> 'action' = 'hand_back' AND i.data -> 'expect' = o -> 'expect'))
+      AND (x.action = 'adopt' OR (x.action = o ->> 'action' AND i.data -> 'expect' = o -> 'expect'))
       AND x.session_role = session_user AND x.operator = o ->> 'operator' AND i.data -> 'command' = o -> 'command'
     ORDER BY x.id DESC LIMIT 1;
   SELECT pg_catalog.count(*) INTO logged FROM unstuck.action_log l
@@ -50,11 +50,15 @@ BEGIN
     why := pg_catalog.format('the command was not started, because decision %s is %s', d.id, d.state);
     story := why;
     is_late := true;
-    reported := CASE WHEN d.state = 'finished' OR (d.state = 'taken' AND d.action = 'hand_back') THEN 'not needed' ELSE 'refused' END;
-  ELSIF reported = 'started' AND d.action = 'hand_back' THEN
+    reported := CASE WHEN d.state = 'finished' OR (d.state = 'taken' AND d.action <> 'adopt') THEN 'not needed' ELSE 'refused' END;
+  ELSIF reported = 'started' AND d.action <> 'adopt' THEN
     t := unstuck.completed(o, unstuck.target_of(d.scope, d.key, d.payment_id));
-    why := coalesce((unstuck.check_record(o || pg_catalog.jsonb_build_object('version', d.version), t)).why, unstuck.retry_obstacle(o, t),
-      (unstuck.check_absence(t, o)).why);
+    why := coalesce((unstuck.check_record(o || pg_catalog.jsonb_build_object('version', d.version), t)).why, CASE
+      WHEN d.action = 'hand_back' THEN coalesce(unstuck.retry_obstacle(o, t), (unstuck.check_absence(t, o)).why)
+      WHEN unstuck.statement(o) IS NOT NULL THEN unstuck.pool_obstacle(o, t, unstuck.lookup_of(o))
+      WHEN d.action = 'not_charged' THEN (unstuck.check_absence(t, o)).why
+      ELSE (unstuck.check_evidence(o)).why
+    END);
     IF why IS NULL THEN
       UPDATE unstuck.decision x SET state = 'taken', state_at = pg_catalog.clock_timestamp(), worker = 'your command' WHERE x.id = d.id;
       outcome := 'done';
@@ -73,7 +77,7 @@ BEGIN
   END IF;
   IF outcome = 'done' AND reported = 'failed' THEN
     UPDATE unstuck.decision x SET state = 'refused', state_at = pg_catalog.clock_timestamp(), worker = 'your command', detail = story
-      WHERE x.id = d.id AND x.state = CASE d.action WHEN 'hand_back' THEN 'taken' ELSE 'open' END;
+      WHERE x.id = d.id AND x.state = CASE d.action WHEN 'adopt' THEN 'open' ELSE 'taken' END;
   END IF;
   RETURN NEXT;
 END

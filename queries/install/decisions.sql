@@ -82,7 +82,7 @@ BEGIN
       nullif(o ->> 'ticket', ''), p_until, unstuck.number(o ->> 'intent'), CASE p_by WHEN 'service' THEN 'open' ELSE 'finished' END, p_at, t.attempt, p_by,
       unstuck.correction(o), further)
     RETURNING id INTO given;
-  IF p_by = 'service' AND unstuck.correction(o) IS NULL AND NOT (p_action = 'hand_back' AND o ? 'command') THEN
+  IF p_by = 'service' AND unstuck.correction(o) IS NULL AND NOT (p_action <> 'adopt' AND o ? 'command') THEN
     PERFORM pg_catalog.pg_notify('unstuck_resume', given::text);
   END IF;
   RETURN given;
@@ -98,9 +98,11 @@ CREATE OR REPLACE FUNCTION unstuck.finish(
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
-  charge jsonb;
-  step  text := CASE p_action WHEN 'adopt' THEN 'adopt' ELSE 'fail' END;
-  until timestamptz := p_at + (SELECT interval '1 second' * l.resume_life_s FROM unstuck.limits l);
+  charge  jsonb;
+  given   jsonb;
+  ordered jsonb;
+  step    text := CASE p_action WHEN 'adopt' THEN 'adopt' ELSE 'fail' END;
+  until   timestamptz := p_at + (SELECT interval '1 second' * l.resume_life_s FROM unstuck.limits l);
 BEGIN
   payment := t.payment_id;
   -- The action is tested in the CASE, so that only the open decisions are read, and not the index of all that mark a payment as paid.
@@ -129,11 +131,19 @@ BEGIN
   SELECT h.one INTO charge FROM pg_catalog.jsonb_array_elements((unstuck.lookup_of(o)).observed) AS h(one)
     WHERE p_ref = ANY (unstuck.refs(h.one))
     ORDER BY h.one ->> 'class' = 'failed' LIMIT 1;
-  payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'order_write', p_order_write,
+  given := pg_catalog.jsonb_build_object('ref', p_ref, 'order_write', p_order_write, 'actor', 'operator:' || (o ->> 'operator'), 'now', p_at,
     -- The service replays this to its client, who needs a code. The decision keeps the words that name the evidence.
     'reason', CASE p_action WHEN 'not_charged' THEN 'not_charged' WHEN 'reverse' THEN 'reversed' ELSE p_words END,
     'found_ref', charge -> 'ref', 'charge', charge -> 'extras',
-    'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END));
+    'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END);
+  IF pg_catalog.to_regproc('unstuck.team_statement') IS NULL THEN
+    payment := unstuck.write(o, t, step, p_at, given);
+  ELSE
+    ordered := unstuck.service_standing(t);
+    SELECT w.payment, w.written INTO payment, why FROM unstuck.write_with_sql(t, step, given || pg_catalog.jsonb_build_object(
+      'refs', pg_catalog.array_remove(unstuck.refs(charge) || p_ref || (charge -> 'extras' ->> 'charge_id'), NULL),
+      'ends_order', (ordered ->> 'order_standing' = 'unpaid' AND (p_action = 'adopt' OR NOT (ordered ->> 'order_has_other_payment')::boolean)) IS TRUE)) w;
+  END IF;
   PERFORM unstuck.require_served(t, step, payment);
   t.payment_id := payment;
   PERFORM unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, p_at, 'function');

@@ -9,7 +9,7 @@ BEGIN
   FOR ours, called, begins IN
     SELECT p.oid::pg_catalog.regprocedure, p.proname, pg_catalog.split_part(p.proname, '_', 1)
     FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
-    WHERE n.nspname = 'unstuck' ORDER BY p.oid
+    WHERE n.nspname = 'unstuck' AND NOT pg_catalog.starts_with(p.proname, 'team_') ORDER BY p.oid
   LOOP
     EXECUTE pg_catalog.format('REVOKE ALL ON FUNCTION %s FROM PUBLIC', ours);
     IF begins = 'service' THEN

@@ -7,6 +7,8 @@
 --   * The functions whose names begin with `service_` read and write the service's tables. They run
 --     as `unstuck_books`, which may not write to schema `unstuck`, because the service's triggers
 --     run with the privileges of the role that writes.
+--   * If [finish] has `sql`, the functions whose names begin with `team_` run it as `unstuck_sql`. That role's
+--     rights are described where it is created.
 --   * An operator has only SELECT and EXECUTE. The acting user is logged from `session_user`, which
 --     a client cannot choose.
 --   * A refusal is returned as a row (outcome, why), not raised as an error.
@@ -31,7 +33,7 @@ BEGIN
     SELECT 2, 'type unstuck.' || t.typname, t.typowner FROM pg_catalog.pg_type t JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace WHERE n.nspname = 'unstuck'
   ) x
   JOIN pg_catalog.pg_roles r ON r.oid = x.owner
-  WHERE NOT r.rolsuper AND r.rolname NOT IN (current_user, 'unstuck_definer', 'unstuck_books')
+  WHERE NOT r.rolsuper AND r.rolname NOT IN (current_user, 'unstuck_definer', 'unstuck_books', 'unstuck_sql')
     AND r.oid <> (SELECT d.datdba FROM pg_catalog.pg_database d WHERE d.datname = pg_catalog.current_database())
   ORDER BY x.nth, x.what
   LIMIT 1;

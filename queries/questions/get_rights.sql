@@ -35,7 +35,7 @@ found AS (
   FROM plain p
   WHERE p.rolname IN ('pg_write_all_data', 'pg_execute_server_program', 'pg_write_server_files', 'pg_read_server_files',
     'pg_signal_backend', 'pg_database_owner', 'pg_maintain', 'pg_create_subscription')
-    OR starts_with(p.rolname, 'unstuck_definer') OR starts_with(p.rolname, 'unstuck_books')
+    OR starts_with(p.rolname, 'unstuck_definer') OR starts_with(p.rolname, 'unstuck_books') OR starts_with(p.rolname, 'unstuck_sql')
   UNION
   SELECT 'OWNER', t.name
   FROM tables t JOIN plain p ON p.oid = t.relowner

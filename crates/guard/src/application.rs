@@ -24,14 +24,14 @@ impl RecordWithHistory {
     /// Returns the instruction that tells the team's application how to carry out the pending resume decision.
     pub(crate) fn instruction_for_pending_resume(&self) -> Option<FinishViaAppInstruction> {
         let decision = self.resume_request_awaiting_service()?;
-        if decision.action != ResumeKind::Adopt {
-            return FinishViaAppInstruction::for_failing_payment(&self.detail);
-        }
-        let decided = decision.provider_ref.as_ref()?;
-        let mut charges = self.newest_provider_look_up()?.charges().iter();
-        let charge = charges.find(|charge| charge.is_known_by_id(decided))?;
-        let mut instruction =
-            FinishViaAppInstruction::for_recording_charge(&self.detail, charge, None)?;
+        let mut instruction = if decision.action == ResumeKind::Adopt {
+            let decided = decision.provider_ref.as_ref()?;
+            let mut charges = self.newest_provider_look_up()?.charges().iter();
+            let charge = charges.find(|charge| charge.is_known_by_id(decided))?;
+            FinishViaAppInstruction::for_recording_charge(&self.detail, charge, None)?
+        } else {
+            FinishViaAppInstruction::for_failing_payment(&self.detail)?
+        };
         // The command runs with the plan that stored the decision, and never again.
         instruction.command = None;
         (!instruction.sentences.is_empty()).then_some(instruction)

@@ -122,10 +122,9 @@ impl RecordWithHistory {
     /// Staff may have served it by hand.
     pub(crate) fn order_served_without_event(&self) -> Option<&OrderRowState> {
         let rows = &self.detail.rows;
-        let inserts = rows
-            .plan_facts
-            .as_ref()
-            .is_some_and(|facts| !facts.finish.adopt.inserts.is_empty());
+        let inserts = rows.plan_facts.as_ref().is_some_and(|facts| {
+            !facts.finish.adopt.inserts.is_empty() || facts.finish.adopt.sql.is_some()
+        });
         let is_paid = self.detail.record.payment_status == Some(PaymentStatus::Succeeded);
         if is_paid
             || self.detail.mapping.orders != OrderPaymentModel::PaidOnce

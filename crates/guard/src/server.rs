@@ -47,6 +47,16 @@ pub struct DatabaseServerInfo {
     pub allows_corrections: bool,
     /// The endpoint of `[finish] resend`.
     pub resend_endpoint: Option<String>,
+    /// Whether the team's SQL or command can record a charge that has no row.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_code_for_rowless_charges: bool,
+}
+
+impl DatabaseServerInfo {
+    /// Whether a plan takes the charges that have no row too.
+    pub fn records_rowless_charges(&self) -> bool {
+        self.resend_endpoint.is_some() || self.has_code_for_rowless_charges
+    }
 }
 
 /// The warning that follows the name of a table in [`DatabaseServerInfo::unmapped_key_stores`].

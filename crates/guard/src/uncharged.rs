@@ -169,7 +169,7 @@ impl RecordWithHistory {
             // Where [finish] records the successes, a missing statement for failures would leave the decision lying.
             let is_unattended = |kind| terms.unattended.0.contains(&kind);
             let lacks_write =
-                terms.fail == ResumeExecutor::Service && terms.adopt != ResumeExecutor::Service;
+                terms.fail == ResumeExecutor::Service && terms.adopt.row_writes().is_some();
             if lacks_write
                 || (is_unattended(ResumeKind::NotCharged) && !is_unattended(ResumeKind::Adopt))
             {

@@ -11,7 +11,7 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
-use super::finish::{self, DirectWriteAction, DuplicateRowCheck, LOCK_TIMEOUT, WriteStatement};
+use super::finish::{self, DirectWriteAction, DuplicateRowCheck, LOCK_TIMEOUT, Writer};
 use super::{Relation, Schema, catalog::CatalogTable};
 use crate::library;
 use crate::profile::SchemaInstallLevel;
@@ -62,7 +62,6 @@ const ONE_PLAN: &str = "SET plan_cache_mode = force_generic_plan";
 pub struct GeneratedInstallSql<'s> {
     schema: &'s Schema,
     functions: Vec<GeneratedFunction>,
-    statements: Vec<WriteStatement>,
     /// A hash of the generated database functions, which is stored as a comment on each of them. The console makes
     /// changes only if the installed functions have the same hash that it computes.
     mark: String,
@@ -159,9 +158,12 @@ impl<'s> GeneratedInstallSql<'s> {
             head: format!(
                 "(p_target unstuck.target, p_step text, p_values jsonb) RETURNS text\n{writer}"
             ),
-            body: finish::write_rows_function_body(schema),
+            body: finish::write_rows_function_body(schema, Writer::Books),
             query_result: None,
         });
+        if schema.has_own_sql() {
+            functions.extend(own_sql_functions(schema, &writer));
+        }
         let reader = |language: &str| {
             format!(
                 "() RETURNS text\nLANGUAGE {language} STABLE SECURITY DEFINER {FUNCTION_SESSION_SETTINGS}"
@@ -184,14 +186,9 @@ impl<'s> GeneratedInstallSql<'s> {
             body: format!("SELECT {}::text", quote_literal(&mark)),
             query_result: None,
         });
-        let statements = DirectWriteAction::VARIANTS
-            .iter()
-            .flat_map(|step| finish::direct_write_statements(schema, *step))
-            .collect();
         Self {
             schema,
             functions,
-            statements,
             mark,
         }
     }
@@ -244,21 +241,32 @@ impl<'s> GeneratedInstallSql<'s> {
     /// and table.
     fn columns_needing_write_privileges(
         &self,
-    ) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<&str>)> {
+    ) -> BTreeMap<(&'static str, String), (&CatalogTable, BTreeSet<String>)> {
         let mut written = BTreeMap::new();
-        for statement in &self.statements {
+        for (_, statement) in finish::statements_of_writer(self.schema, Writer::Books) {
             let Some(table) = statement.catalog_table(self.schema) else {
                 continue;
             };
             let (_, columns) = written
                 .entry((statement.required_privilege(), table.qualified_name()))
                 .or_insert_with(|| (table, BTreeSet::new()));
-            columns.extend(statement.row.values.keys().map(String::as_str));
+            columns.extend(statement.row.values.keys().cloned());
             // Citus computes the defaults on the coordinator, and sends them to the worker as values.
             if self.schema.is_citus_coordinator() && statement.required_privilege() == "INSERT" {
                 let defaulted = table.columns.iter().filter(|column| column.has_default);
-                columns.extend(defaulted.map(|column| column.name.as_str()));
+                columns.extend(defaulted.map(|column| column.name.clone()));
             }
+        }
+        // Locking a row takes the right to update one of its columns.
+        let locked = Relation::VARIANTS
+            .iter()
+            .filter(|relation| self.schema.updates_relation(**relation));
+        for table in locked.filter_map(|relation| self.schema.catalog_entry_for_relation(*relation))
+        {
+            let column = table.columns.first().map(|column| column.name.clone());
+            written
+                .entry(("UPDATE", table.qualified_name()))
+                .or_insert_with(|| (table, BTreeSet::from_iter(column)));
         }
         written
     }
@@ -268,7 +276,7 @@ impl<'s> GeneratedInstallSql<'s> {
         let mut script = "-- The functions that read and write the service's tables. They are generated from the mapping.\n\n".to_owned();
         for function in &self.functions {
             let source = self.function_source(function);
-            let quote = unused_dollar_quote_tag(&source);
+            let quote = unused_dollar_quote_tag("$body$", &source);
             writeln!(
                 script,
                 "CREATE OR REPLACE FUNCTION unstuck.{}{}\nAS {quote}{source}{quote};\n",
@@ -284,11 +292,12 @@ impl<'s> GeneratedInstallSql<'s> {
     /// Returns a `DO` block that fails when a constant of `[finish]` does not fit its column, such as a value that an
     /// enum type lacks.
     fn sql_to_check_constants_fit_columns(&self) -> String {
-        let all = self.statements.iter();
-        let checks: String = all
-            .map(|statement| finish::sql_checking_constants_fit_columns(self.schema, statement))
+        let steps = DirectWriteAction::VARIANTS.iter();
+        let checks: String = steps
+            .flat_map(|step| finish::direct_write_statements(self.schema, *step))
+            .map(|statement| finish::sql_checking_constants_fit_columns(self.schema, &statement))
             .collect();
-        let quote = unused_dollar_quote_tag(&checks);
+        let quote = unused_dollar_quote_tag("$body$", &checks);
         format!("DO {quote}\nBEGIN\n{checks}END\n{quote};\n")
     }
 
@@ -311,27 +320,25 @@ impl<'s> GeneratedInstallSql<'s> {
             )
             .ok();
         }
-        for step in DirectWriteAction::VARIANTS {
-            for statement in finish::direct_write_statements(self.schema, *step) {
-                if let (DuplicateRowCheck::Where { columns, .. }, Some(table)) = (
-                    statement.how_to_detect_existing_row(self.schema, *step),
-                    statement.catalog_table(self.schema),
-                ) {
-                    let columns: BTreeSet<String> =
-                        columns.iter().map(|name| quote_identifier(name)).collect();
-                    let columns = Vec::from_iter(columns).join(", ");
-                    writeln!(
-                        script,
-                        "GRANT SELECT ({columns}) ON {} TO unstuck_books;",
-                        table.qualified_name()
-                    )
-                    .ok();
-                }
+        for (step, statement) in finish::statements_of_writer(self.schema, Writer::Books) {
+            if let (DuplicateRowCheck::Where { columns, .. }, Some(table)) = (
+                statement.how_to_detect_existing_row(self.schema, step),
+                statement.catalog_table(self.schema),
+            ) {
+                let columns: BTreeSet<String> =
+                    columns.iter().map(|name| quote_identifier(name)).collect();
+                let columns = Vec::from_iter(columns).join(", ");
+                writeln!(
+                    script,
+                    "GRANT SELECT ({columns}) ON {} TO unstuck_books;",
+                    table.qualified_name()
+                )
+                .ok();
             }
         }
         let mut written = Vec::new();
         for ((privilege, name), (table, columns)) in self.columns_needing_write_privileges() {
-            let columns: Vec<String> = columns.into_iter().map(quote_identifier).collect();
+            let columns: Vec<String> = columns.iter().map(|name| quote_identifier(name)).collect();
             writeln!(
                 script,
                 "GRANT USAGE ON SCHEMA {} TO unstuck_books;",
@@ -353,6 +360,49 @@ impl<'s> GeneratedInstallSql<'s> {
         }
         script
     }
+}
+
+/// `writer` is the language and the settings of a function that writes.
+fn own_sql_functions(schema: &Schema, writer: &str) -> [GeneratedFunction; 4] {
+    let own = |name, takes: &str, gives: &str, body| GeneratedFunction {
+        name,
+        head: format!("({takes}) RETURNS {gives}\n{writer} SET standard_conforming_strings = on"),
+        body,
+        query_result: None,
+    };
+    [
+        own(
+            "team_rows",
+            "p_target unstuck.target, p_step text, p_values jsonb",
+            "jsonb",
+            finish::write_rows_function_body(schema, Writer::Sql),
+        ),
+        own(
+            "team_statement",
+            &format!(
+                "p_step text, p_number integer, {} jsonb",
+                finish::PLACEHOLDER_VALUES_VARIABLE
+            ),
+            "jsonb",
+            finish::statement_function_body(schema),
+        ),
+        GeneratedFunction {
+            query_result: Some("text"),
+            ..own(
+                "team_hidden",
+                "p_read oid[], p_updated oid[]",
+                "text",
+                finish::hidden_tables_query(),
+            )
+        },
+        GeneratedFunction::reading(
+            schema,
+            "service_own_rows",
+            "unstuck.target",
+            "jsonb",
+            finish::own_rows_query(schema),
+        ),
+    ]
 }
 
 fn mapped_tables(schema: &Schema) -> impl Iterator<Item = &CatalogTable> {
@@ -393,9 +443,9 @@ fn row_security_check_function_body(schema: &Schema, functions: &[GeneratedFunct
     row_security_tables_sql(&read, &updated)
 }
 
-/// Returns a PostgreSQL dollar-quote tag, such as `$body$`, that does not occur in `text`.
-fn unused_dollar_quote_tag(text: &str) -> String {
-    let mut quote = "$body$".to_owned();
+/// Returns a PostgreSQL dollar-quote tag, like `tag`, that does not occur in `text`.
+pub(crate) fn unused_dollar_quote_tag(tag: &str, text: &str) -> String {
+    let mut quote = tag.to_owned();
     while text.contains(&quote) {
         quote.insert(1, '_');
     }

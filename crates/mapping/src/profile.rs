@@ -15,7 +15,7 @@ use payments::policy::RuleParameters;
 use payments::record::FinishValues;
 use payments::resume::ResumeKind;
 use payments::terms::{
-    BookedIn, ColumnWriteOnResume, Corrections, FinishViaApplicationConfig,
+    BookedIn, ColumnWriteOnResume, Corrections, FinishCommandTemplate, FinishViaApplicationConfig,
     IdempotencyRecordWriteOnResume, IdempotencyRecords, NonProductionChargeModes,
     OrderPaymentModel, PaidState, PaymentRowInsertTiming, PaymentsAllowedPerOrder,
     ServiceRowWriteSupport, TableMappingVersion, UnattendedSteps, UnchargedTerms,
@@ -103,7 +103,13 @@ impl SchemaInstallLevel {
 /// Describes which rows and columns the installed database function writes for one resume step configured under
 /// `[finish]`, such as marking a payment as paid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent facts about one step"
+)]
 pub struct ResumeFunctionWrites {
+    /// Whether the team's SQL follows the rows. It has to finish the payment and its record.
+    pub has_sql: bool,
     pub record: IdempotencyRecordWriteOnResume,
     pub updates_payment: bool,
     /// Whether the `[finish]` step inserts a payment row when the payment operation does not have one yet.
@@ -117,6 +123,16 @@ pub struct ResumeFunctionWrites {
     pub expiry: ColumnWriteOnResume,
     /// The mapped tables in which the `[finish]` step writes the charge's id to the `provider_ref` column.
     pub charge_on: [Option<Relation>; 2],
+}
+
+impl ResumeFunctionWrites {
+    /// Returns how the record is written where the team's SQL runs too. That may set any response.
+    pub fn record_with_sql(self) -> IdempotencyRecordWriteOnResume {
+        if self.has_sql {
+            return IdempotencyRecordWriteOnResume::Done { code: None };
+        }
+        self.record
+    }
 }
 
 /// What the table mapping says about marking a payment as paid or failed, and about placing an operator's hold on it.
@@ -152,6 +168,9 @@ pub struct QueryProfile {
     pub unattended: UnattendedSteps,
     pub direct_writes: ServiceRowWriteSupport,
     pub application: Option<FinishViaApplicationConfig>,
+    pub command: Option<FinishCommandTemplate>,
+    pub fail_command: Option<FinishCommandTemplate>,
+    pub records_rowless_charges: bool,
     pub corrections: Corrections,
     pub uncharged: UnchargedTerms,
     pub finish_values: FinishValues,
@@ -214,6 +233,9 @@ impl QueryProfile {
             unattended: UnattendedSteps::default(),
             direct_writes: ServiceRowWriteSupport::default(),
             application: None,
+            command: None,
+            fail_command: None,
+            records_rowless_charges: false,
             corrections: Corrections::Off,
             uncharged: UnchargedTerms::default(),
             finish_values: FinishValues::default(),
@@ -239,7 +261,10 @@ impl QueryProfile {
         if self.terms.adopt.is_none() && application.is_none() {
             steps.0.insert(ResumeKind::Adopt);
         }
-        if self.terms.fail.is_none() && application.is_none_or(|own| own.step.is_none()) {
+        if self.terms.fail.is_none()
+            && self.fail_command.is_none()
+            && application.is_none_or(|own| own.step.is_none())
+        {
             steps.0.extend([
                 ResumeKind::Fail,
                 ResumeKind::Reverse,

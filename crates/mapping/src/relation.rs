@@ -789,7 +789,7 @@ impl<'s> MappedRelation<'s> {
     }
 
     /// Returns the SQL of the amount in minor units.
-    fn amount_in_minor_units_sql(&self) -> String {
+    pub(super) fn amount_in_minor_units_sql(&self) -> String {
         let Some((source, amount)) = self
             .amount_source()
             .and_then(|source| Some((source, column_or_expression_sql(source)?)))

@@ -268,7 +268,7 @@ impl Schema {
         ]
         .into_iter()
         .filter(is_needed)
-        .filter(|step| finish::direct_write_statements(self, *step).is_empty());
+        .filter(|step| !self.writes_step(*step) && self.mapping.command(*step).is_none());
         let described = off.map(|step| {
             let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.as_str());
             let why = match self.write_obstacle() {

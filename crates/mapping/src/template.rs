@@ -300,6 +300,10 @@ impl Schema {
                 return Ok(());
             }
             "payments.corrected" => return Err("corrections are off".to_owned()),
+            "payments.rowless" if self.mapping.records_rowless_charges() => return Ok(()),
+            "payments.rowless" => {
+                return Err("[finish] cannot record a charge without a row".to_owned());
+            }
             "payments.resent" if self.mapping.resend_endpoint().is_some() => return Ok(()),
             "payments.resent" => return Err("[finish] has no `resend`".to_owned()),
             "retried" if self.mapping.uncharged_terms().retry_command.is_some() => return Ok(()),
@@ -362,13 +366,16 @@ impl Schema {
                 "a table without this index".to_owned(),
             ),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
-            (Relation::Orders, "written") => {
-                (self.updates_relation(relation), "[finish]".to_owned())
-            }
+            (Relation::Orders, "written") => (
+                self.updates_relation(relation)
+                    || self.mapping.command(DirectWriteAction::Fail).is_some(),
+                "[finish]".to_owned(),
+            ),
             (_, "finished_here") => (
-                [DirectWriteAction::Adopt, DirectWriteAction::Fail]
+                DirectWriteAction::OUTCOMES
                     .iter()
-                    .any(|step| !finish::direct_write_statements(self, *step).is_empty()),
+                    .any(|step| self.writes_step(*step))
+                    || self.mapping.command(DirectWriteAction::Fail).is_some(),
                 "[finish]".to_owned(),
             ),
             (Relation::Orders, "served") => (

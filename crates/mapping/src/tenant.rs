@@ -67,7 +67,7 @@ impl Schema {
     /// Whether an operation may have no row that shows its tenant. Conditions then hold for every tenant.
     fn may_lack_tenant(&self) -> bool {
         let has_records = self.table(Relation::IdempotencyKeys).is_some();
-        self.mapping.resend_endpoint().is_some()
+        self.mapping.records_rowless_charges()
             || (has_records && self.tenant_column(Relation::IdempotencyKeys).is_none())
     }
 

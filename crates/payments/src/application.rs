@@ -10,9 +10,11 @@ mod values;
 
 use crate::evidence::{ChargeEvents, ObservedCharge};
 use crate::payment::PaymentStatus;
-use crate::record::{RecordDetail, RecordStatus};
+use crate::record::{OrderStatusCategory, RecordDetail, RecordStatus};
 use crate::resume::{NamedStep, ResumeKind};
-use crate::terms::{FinishViaApplicationConfig, ResumeExecutor, SecondDelivery};
+use crate::terms::{
+    FinishCommandTemplate, FinishViaApplicationConfig, ResumeExecutor, SecondDelivery,
+};
 
 pub use command::{CommandNotRunnable, ExternalResumeCommand, FinishCommandOutcome, ResumeCommand};
 pub use resend::{
@@ -22,7 +24,7 @@ pub use resend::{
 use values::PlaceholderValues;
 
 /// The instructions for finishing one payment through the team's application, with its ids filled in.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FinishViaAppInstruction {
     /// The instructions for the operator, in complete sentences. Empty if only a command is
     /// declared.
@@ -53,22 +55,40 @@ impl RecordDetail {
         Some(template.fill_placeholders(PlaceholderValues {
             detail: self,
             charge: None,
+            outcome: &PaymentStatus::Pending,
         }))
     }
 
-    /// Returns the values that have a character with a meaning in a shell. They are those of the command that records
-    /// `charge`, or without a charge those of `retry_command`.
-    pub fn unusual_command_values(&self, charge: Option<&ObservedCharge>) -> Vec<String> {
-        let template = match (charge, &self.mapping.application) {
-            (None, _) => self.mapping.uncharged.retry_command.as_ref(),
-            (Some(_), Some(application)) => application.command.as_ref(),
-            (Some(_), None) => None,
+    /// Returns the values in this step's command that have a character with a meaning in a shell.
+    pub fn unusual_command_values(
+        &self,
+        step: ResumeKind,
+        charge: Option<&ObservedCharge>,
+    ) -> Vec<String> {
+        let (template, outcome) = match step {
+            ResumeKind::LetRetry => (
+                self.mapping.uncharged.retry_command.as_ref(),
+                PaymentStatus::Pending,
+            ),
+            ResumeKind::Adopt => (self.mapping.adopt.command(), PaymentStatus::Succeeded),
+            ResumeKind::Fail | ResumeKind::Reverse | ResumeKind::NotCharged => {
+                (self.mapping.fail.command(), PaymentStatus::Failed)
+            }
         };
         let values = PlaceholderValues {
             detail: self,
             charge,
+            outcome: &outcome,
         };
         template.map_or_else(Vec::new, |template| template.unusual_values(values))
+    }
+
+    /// Whether the order waits for this payment alone, so that giving the payment this status may end the order too.
+    pub fn ends_order(&self, outcome: &PaymentStatus) -> bool {
+        self.rows.order.as_ref().is_some_and(|order| {
+            order.standing == OrderStatusCategory::Unpaid
+                && (*outcome == PaymentStatus::Succeeded || !order.has_other_payment)
+        })
     }
 
     /// Returns the endpoint to which a resume sends this payment's events. An application with `step_without_ref`
@@ -91,7 +111,7 @@ impl FinishViaAppInstruction {
         charge: &ObservedCharge,
         requested: Option<NamedStep>,
     ) -> Option<Self> {
-        if detail.mapping.adopt != ResumeExecutor::Service {
+        if detail.mapping.adopt.row_writes().is_some() {
             return None;
         }
         let Some(application) = &detail.mapping.application else {
@@ -100,6 +120,7 @@ impl FinishViaAppInstruction {
         let values = PlaceholderValues {
             detail,
             charge: Some(charge),
+            outcome: &PaymentStatus::Succeeded,
         };
         if let Some(endpoint) = detail.resends_to() {
             let mut resend = ResendCommand::for_charge(endpoint, charge)?;
@@ -121,35 +142,46 @@ impl FinishViaAppInstruction {
                 not_runnable: None,
             });
         }
-        let mut instruction = Self::from_configured_templates(application, detail, charge);
-        let command = application.command.as_ref();
-        match command
-            .map(|command| command.fill_placeholders(values))
-            .transpose()
-        {
-            Ok(command) => instruction.command = command.map(ResumeCommand::Team),
-            Err(why) => {
+        let instruction = Self::from_configured_templates(application, detail, charge);
+        Some(instruction.with_command(detail.mapping.adopt.command(), values))
+    }
+
+    fn with_command(
+        mut self,
+        command: Option<&FinishCommandTemplate>,
+        values: PlaceholderValues<'_>,
+    ) -> Self {
+        match command.map(|command| command.fill_placeholders(values)) {
+            Some(Ok(command)) => self.command = Some(ResumeCommand::Team(command)),
+            Some(Err(why)) => {
                 let sentence = format!("The command in [finish] cannot be run: {why}.");
-                instruction.sentences.push(sentence);
-                instruction.not_runnable = Some(why);
+                self.sentences.push(sentence);
+                self.not_runnable = Some(why);
             }
+            None => {}
         }
-        Some(instruction)
+        self
     }
 
     /// Returns the instructions for cancelling a payment that took no money in the team's application, if the table
     /// mapping declares such an application.
     pub fn for_failing_payment(detail: &RecordDetail) -> Option<Self> {
         let terms = &detail.mapping;
+        if let Some(command) = terms.fail.command() {
+            let values = PlaceholderValues {
+                detail,
+                charge: None,
+                outcome: &PaymentStatus::Failed,
+            };
+            return Some(Self::default().with_command(Some(command), values));
+        }
         let sentence = "Cancel the payment in your application, not in its database.";
         let is_left_to_application = terms.application.is_some()
             && terms.fail == ResumeExecutor::Service
             && !terms.unattended.0.contains(&ResumeKind::Fail);
         is_left_to_application.then(|| Self {
             sentences: vec![sentence.to_owned()],
-            event: None,
-            command: None,
-            not_runnable: None,
+            ..Self::default()
         })
     }
 
@@ -196,6 +228,7 @@ impl FinishViaAppInstruction {
         let values = PlaceholderValues {
             detail,
             charge: Some(charge),
+            outcome: &PaymentStatus::Succeeded,
         };
         let (mut kind, mut text) = (application.event.as_ref(), application.step.as_ref());
         // The application would ignore the event of a payment that stores no provider id, so none is named.

@@ -215,13 +215,12 @@ pub fn check_resumable(detail: &RecordDetail, step: &RecoveryStep) -> Result<(),
             "Escalate the record.",
         ));
     }
-    if step.marks_paid()
-        && let Some(instruction) = step.instruction(detail, None)
+    if let Some(instruction) = step.instruction(detail, None)
         && instruction.not_runnable.is_some()
     {
         return Err(StepRefusal::new(
             instruction.text_including_command(),
-            "Record the payment in your application, or correct the command.",
+            "Finish the payment in your application, or correct the command.",
         ));
     }
     Ok(())

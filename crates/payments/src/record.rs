@@ -194,6 +194,7 @@ pub struct RecordDetail {
     /// Another payment that stores the same provider charge id as this record, if there is one.
     pub ref_owner: Option<PaymentId>,
     /// What the team's mapping and its `[finish]` mean for this operation.
+    #[serde(deserialize_with = "MappingTerms::from_recording")]
     pub mapping: MappingTerms,
     /// What else the rows of the operation and its order showed when they were read.
     pub rows: RowFacts,

@@ -9,8 +9,9 @@ mod template;
 mod unattended;
 mod uncharged;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::payment::PaymentStatus;
 use crate::time::{Instant, Seconds};
 
 pub use application::{FinishCommandTemplate, FinishViaApplicationConfig, SecondDelivery};
@@ -46,6 +47,9 @@ pub struct MappingTerms {
     /// The version of the table mapping that plans for this payment are bound to. It is `None` if schema `unstuck` is
     /// not installed.
     pub version: Option<TableMappingVersion>,
+    /// Whether the team's SQL or command can record a charge that has no row.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub records_rowless_charges: bool,
 }
 
 /// The hashes that identify one version of a table mapping, including its `[finish]` section.
@@ -71,14 +75,32 @@ pub enum ServiceRowWriteSupport {
     Impossible,
 }
 
-/// Says who carries out a resume decision: the team's payment service, or the installed database function.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// How one outcome, paid or failed, is written for this operation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ResumeExecutor {
     /// The resume decision is stored in the database, and the team's payment service carries it out later.
     Service,
-    /// The installed database function carries out the resume, and writes the service's rows immediately.
+    /// The decision is stored, and the team's command is run once.
+    Command(FinishCommandTemplate),
+    /// The installed database function writes the service's rows immediately, and runs the team's SQL if there is any.
     Function(RowWritesOnResume),
+}
+
+impl ResumeExecutor {
+    pub fn row_writes(&self) -> Option<RowWritesOnResume> {
+        match self {
+            Self::Function(writes) => Some(*writes),
+            Self::Service | Self::Command(_) => None,
+        }
+    }
+
+    pub fn command(&self) -> Option<&FinishCommandTemplate> {
+        match self {
+            Self::Command(command) => Some(command),
+            Self::Service | Self::Function(_) => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,7 +126,7 @@ pub enum ColumnWriteOnResume {
     #[default]
     None,
     Written,
-    /// The `[finish]` step does not set the value itself, but it writes a table whose triggers may set it.
+    /// The `[finish]` step does not set the value itself, but the team's SQL or a trigger may.
     LeftToTriggers,
 }
 
@@ -268,11 +290,43 @@ impl Default for MappingTerms {
             uncharged: UnchargedTerms::default(),
             application: None,
             version: None,
+            records_rowless_charges: false,
         }
     }
 }
 
 impl MappingTerms {
+    /// Reads the terms of a recording.
+    pub(crate) fn from_recording<'de, D: Deserializer<'de>>(stored: D) -> Result<Self, D::Error> {
+        let mut terms = Self::deserialize(stored)?;
+        let application = terms.application.as_mut();
+        if let Some(command) = application.and_then(|own| own.stored_command.take()) {
+            terms.adopt = ResumeExecutor::Command(command);
+        }
+        Ok(terms)
+    }
+
+    /// Returns how a payment gets this final status.
+    pub fn executor(&self, status: &PaymentStatus) -> &ResumeExecutor {
+        if *status == PaymentStatus::Succeeded {
+            return &self.adopt;
+        }
+        &self.fail
+    }
+
+    /// Whether `[finish]` refers to a webhook event, which the provider then has to be asked for.
+    pub fn needs_webhook_event(&self) -> bool {
+        let Some(application) = &self.application else {
+            return self.adopt == ResumeExecutor::Service;
+        };
+        application.resend.is_some()
+            || application.event.is_some()
+            || application
+                .placeholders()
+                .any(|used| *used == Placeholder::Event)
+            || (self.adopt.command()).is_some_and(|command| command.uses(&Placeholder::Event))
+    }
+
     /// Whether each payment of an order is a purchase of its own, so that a second one is no double charge.
     pub fn pays_order_several_times(&self) -> bool {
         self.orders == OrderPaymentModel::PaidSeveralTimes
@@ -289,7 +343,7 @@ impl MappingTerms {
             return application.second_delivery;
         }
         // Row writes need either `worker_life` or `late_worker = "guarded"`, so here the late write is guarded.
-        if self.adopt != ResumeExecutor::Service && self.worker_life.is_none() {
+        if self.adopt.row_writes().is_some() && self.worker_life.is_none() {
             return SecondDelivery::ChangesNothing;
         }
         SecondDelivery::MayRepeatWork

@@ -210,6 +210,7 @@ pub(crate) async fn inspect_database_quickly(
         unmapped_key_stores: Vec::new(),
         unattended: profile.unattended.clone(),
         allows_corrections: !profile.corrections.is_off(),
+        has_code_for_rowless_charges: profile.records_rowless_charges,
         resend_endpoint: profile
             .application
             .as_ref()

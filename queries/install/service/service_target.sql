@@ -9,7 +9,7 @@ operations AS MATERIALIZED (SELECT $1::text AS scope, $2::text AS key),
 ,
 -- end
 {own_rows}
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.rowless, payments.provider_ref, not distributed
 seen AS (
   SELECT e.provider, h.charge
   FROM unstuck.evidence e CROSS JOIN LATERAL jsonb_array_elements(e.observed) AS h (charge)
@@ -37,7 +37,7 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
   encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant
 FROM line l
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.rowless, payments.provider_ref, not distributed
 UNION ALL
 -- A handler may create the order too, so this operation needs none.
 SELECT $1::text, $2::text, c.status, NULL, c.provider_ref, NULL, -1, NULL, NULL,

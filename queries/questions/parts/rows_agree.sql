@@ -4,7 +4,7 @@
 LEFT JOIN LATERAL (
   SELECT k.* FROM near_idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
 ) k ON true
--- if payments.resent, payments.provider_ref, not distributed
+-- if payments.rowless, payments.provider_ref, not distributed
 -- A webhook handler may store any id of the charge, and inserts the row of a charge that has none.
 CROSS JOIN LATERAL (
   SELECT d.scope = 'charge' AND d.key = d.provider_ref AND d.payment_id IS NULL AS is_rowless, (

@@ -1,4 +1,4 @@
-//! Looks for the programs of `command` and `retry_command`. They are never run, because they change payments.
+//! Looks for the programs of the commands in `[finish]`. They are never run, because they change payments.
 
 use super::DoctorFinding;
 use config::settings::Settings;
@@ -8,16 +8,10 @@ pub(super) fn check(settings: &Settings) -> Vec<DoctorFinding> {
     let Some(finish) = mapping.and_then(|mapping| mapping.finish.as_ref()) else {
         return Vec::new();
     };
-    let mut findings = Vec::new();
-    if let Some(application) = &finish.application
-        && let Some(command) = &application.command
-    {
-        findings.push(check_program("command", &command.program));
-    }
-    if let Some(command) = &finish.uncharged.retry_command {
-        findings.push(check_program("retry_command", &command.program));
-    }
-    findings
+    let commands = finish.commands();
+    commands
+        .map(|(key, command)| check_program(key, &command.program))
+        .collect()
 }
 
 fn check_program(key: &str, program: &str) -> DoctorFinding {

@@ -153,11 +153,13 @@ impl Chooser<'_, '_, '_, '_> {
         self.proposal.drop_unlearned_inserts();
         let mut outcome = Outcome::default();
         let finish = self.draft.settings()?.mapping.and_then(|own| own.finish);
+        let has_command = finish
+            .iter()
+            .flat_map(|own| own.commands())
+            .any(|(key, _)| key == "command");
         match finish.as_ref().map(|own| &own.application) {
             None => outcome.off = Box::pin(self.choose_way()).await.err(),
-            Some(Some(step))
-                if step.resend.is_none() && step.command.is_none() && step.event.is_some() =>
-            {
+            Some(Some(step)) if step.resend.is_none() && !has_command && step.event.is_some() => {
                 Box::pin(self.add_resend(step.event.as_deref())).await?;
             }
             Some(_) => {}

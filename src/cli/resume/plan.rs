@@ -425,7 +425,7 @@ impl ResumePlanner<'_> {
             .await;
         }
         // A shop whose handler inserts the rows has no open ones. Any other may only lack their mapping.
-        let is_compared = session.server.resend_endpoint.is_some()
+        let is_compared = session.server.records_rowless_charges()
             && self.notes.caveat.is_none()
             && !ends_uncharged;
         if let Some(why) = &self.notes.why_no_backlog

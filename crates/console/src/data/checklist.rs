@@ -59,7 +59,7 @@ impl NextSteps for ConsoleData {
         {
             return LineKey::escalated(subject);
         }
-        let is_resent = first.record.is_none() && self.resends_webhooks();
+        let is_resent = first.record.is_none() && self.records_rowless_charges();
         let known = self
             .snapshot()
             .and_then(|snapshot| snapshot.survey.as_ref()?.newest_result(id));

@@ -193,10 +193,10 @@ impl ConsoleData {
         ) || stuck.any(|other| other.id == record.id)
     }
 
-    pub(crate) fn resends_webhooks(&self) -> bool {
+    pub(crate) fn records_rowless_charges(&self) -> bool {
         self.server
             .as_ref()
-            .is_some_and(|server| server.resend_endpoint.is_some())
+            .is_some_and(guard::server::DatabaseServerInfo::records_rowless_charges)
     }
 
     /// Returns what has to be set up before anybody carries this step out. A statement ends as paid or as not charged.
@@ -212,7 +212,11 @@ impl ConsoleData {
     /// Counts the payments whose webhook was resent some time ago, and that the handler has not recorded.
     pub(crate) fn fruitless_resends(&self) -> usize {
         const HANDLER_TIME: Seconds = Seconds(30);
-        if !self.resends_webhooks() {
+        if self
+            .server
+            .as_ref()
+            .is_none_or(|server| server.resend_endpoint.is_none())
+        {
             return 0;
         }
         let Some(snapshot) = self.snapshot() else {

@@ -2,7 +2,7 @@
 
 use super::stated;
 use crate::{Count, Document, Text, Tone};
-use guard::plan::{PlanAssumptions, planned_external_command};
+use guard::plan::{PlanAssumptions, PlannedWrite, planned_external_command};
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{PlanEffects, PlanSummary, Subtotal};
 use payments::money::Money;
@@ -12,6 +12,9 @@ use payments::resume::ResumeKind;
 pub const NEEDS_APPROVAL_NOTICE: &str = "NEEDS APPROVAL";
 
 const NO_CHARGE: &str = "unstuck charges and refunds nothing, and a resume cannot be undone.";
+
+const SQL_LIMITS: &str = "It is rolled back unless it finishes this payment and changes no other. Inside your functions and triggers, \
+    only deletions and the tables of records, payments and orders are guarded.";
 
 pub fn add_totals(page: &mut Document, totals: &[Subtotal]) {
     for total in totals {
@@ -89,6 +92,7 @@ pub(super) fn add_effects(page: &mut Document, step: &PlanAssumptions) {
         "Writes",
         writes.reduce(|all, next| format!("{all}; {next}")),
     );
+    add_sql(page, step.writes.iter().filter_map(PlannedWrite::sql));
     add_warnings(page, step.warning.clone(), &step.unusual_values);
 }
 
@@ -111,8 +115,21 @@ pub(super) fn add_group<'p>(
     page.add_note("Corrections", &plan.corrections);
     stated::add_table(page, &effects.stated);
     page.add_note("Writes", &effects.writes);
+    add_sql(page, effects.sql.iter().map(String::as_str));
     if moves_no_money {
         page.add_remark(Text::faint(NO_CHARGE));
+    }
+}
+
+fn add_sql<'t>(page: &mut Document, texts: impl Iterator<Item = &'t str>) {
+    for text in texts {
+        page.add_note(
+            "Your SQL",
+            text.lines()
+                .map(str::trim_end)
+                .filter(|line| !line.is_empty()),
+        );
+        page.add_remark(Text::faint(SQL_LIMITS));
     }
 }
 

@@ -208,11 +208,11 @@ impl<'a> BacklogJob<'a> {
             self.stage = Stage::Done;
             return Need::Lookups(self.planning.queue(self.ids.clone()));
         }
-        let resends = self.session.server.resend_endpoint.is_some();
+        let takes_rowless = self.session.server.records_rowless_charges();
         match &mut self.comparison {
             // Only a comparison finds a charge without a row, and an empty plan looks like an all-clear.
-            None if resends || self.ids.is_empty() => return Need::Comparison,
-            Some(comparison) if resends => self.ids.append(&mut comparison.rowless),
+            None if takes_rowless || self.ids.is_empty() => return Need::Comparison,
+            Some(comparison) if takes_rowless => self.ids.append(&mut comparison.rowless),
             Some(_) | None => {}
         }
         self.stage = Stage::Corrections;

@@ -12,7 +12,7 @@ use payments::evidence::{
 use payments::finding::FindingAcknowledgementKey;
 use payments::query::ProviderLookUpQuery;
 use payments::record::{RecordDetail, RecordStatus};
-use payments::terms::{MappingTerms, ResumeExecutor, SecondDelivery};
+use payments::terms::{MappingTerms, SecondDelivery};
 use payments::time::{Instant, Seconds};
 use provider::{EventQuery, EventsWanted, HttpProvider};
 use reconcile::{AccountCharge, EndpointReading, ReconciliationState, UndeliveredWebhooks};
@@ -125,10 +125,7 @@ pub(super) fn may_be_finished(detail: &RecordDetail) -> bool {
 /// Chooses what to ask: the events that the step names, or only those that could repeat a row write.
 fn event_query(terms: &MappingTerms) -> Option<EventQuery<'_>> {
     let application = terms.application.as_deref();
-    let names_events = match application {
-        Some(application) => application.needs_webhook_event(),
-        None => terms.adopt == ResumeExecutor::Service,
-    };
+    let names_events = terms.needs_webhook_event();
     if !names_events && terms.second_delivery() == SecondDelivery::ChangesNothing {
         return None;
     }

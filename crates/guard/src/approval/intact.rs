@@ -112,9 +112,9 @@ impl StoredPlan {
             [PlanLine::Stated(_), rest @ ..] => rest,
             all => all,
         };
-        let promises = match (&self.change, promises) {
-            (GuardedChange::Adopt { .. }, [before @ .., PlanLine::RunCommand { .. }]) => before,
-            (_, all) => all,
+        let promises = match promises {
+            [before @ .., PlanLine::RunCommand { .. }] => before,
+            all => all,
         };
         let promises = match (self.change.correction(), promises) {
             (None, all) => all,

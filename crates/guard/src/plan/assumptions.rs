@@ -7,9 +7,11 @@ use crate::plan_line::{PlanLine, retries_by_command};
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
 use payments::application::{Redelivery, ResumeCommand};
 use payments::evidence::{ObservedCharge, RepeatedPurchase};
+use payments::payment::PaymentStatus;
 use payments::pool::StatementRow;
 use payments::record::OtherPurchases;
-use payments::terms::SecondDelivery;
+use payments::resume::ResumeKind;
+use payments::terms::{Placeholder, SecondDelivery};
 use payments::time;
 
 pub(super) fn describe_assumptions(
@@ -87,8 +89,32 @@ fn warning(
     }
     warnings.extend(repeat_warning(change, record));
     warnings.extend(served_order_warning(change, record));
+    warnings.extend(kind.and_then(|kind| ignored_order_warning(kind, record)));
     warnings.extend(webhook_warning(change, record));
     (!warnings.is_empty()).then(|| warnings.join(" "))
+}
+
+/// Code that fails a payment usually cancels its order too, which is wrong if another payment pays that order.
+fn ignored_order_warning(step: ResumeKind, record: &RecordWithHistory) -> Option<String> {
+    let detail = &record.detail;
+    if step == ResumeKind::Adopt
+        || detail.rows.order.is_none()
+        || detail.ends_order(&PaymentStatus::Failed)
+    {
+        return None;
+    }
+    let order = detail.record.order.as_ref()?;
+    let subject =
+        format!("Order {order} does not wait for this payment alone, and has to stay as it is.");
+    if let Some(command) = detail.mapping.fail.command() {
+        return (!command.uses(&Placeholder::EndsOrder)).then(|| format!("{subject} fail_command is not given {{ends_order}}, so check that it leaves the order alone."));
+    }
+    let values = &detail.rows.plan_facts.as_ref()?.finish.fail;
+    (values.sql.is_some() && !values.sql_asks_about_order).then(|| {
+        format!(
+            "{subject} Your SQL has no {{ends_order}}, and is rolled back if it changes the order."
+        )
+    })
 }
 
 fn repeat_warning(change: &GuardedChange, record: &RecordWithHistory) -> Option<String> {
@@ -110,12 +136,12 @@ fn unusual_values(
     promises: &[PlanLine],
     record: &RecordWithHistory,
 ) -> Vec<String> {
-    let Some(ResumeCommand::Team(_)) = planned_external_command(promises) else {
+    let (Some(ResumeCommand::Team(_)), Ok(step)) =
+        (planned_external_command(promises), change.as_str().parse())
+    else {
         return Vec::new();
     };
-    record
-        .detail
-        .unusual_command_values(charge_of_change(change, record))
+    (record.detail).unusual_command_values(step, charge_of_change(change, record))
 }
 
 fn charge_of_change<'r>(

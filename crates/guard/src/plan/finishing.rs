@@ -5,8 +5,7 @@ use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
 use payments::record::{Record, ResumeEffectOnOrder, RowFacts};
 use payments::terms::{
-    IdempotencyRecordWriteOnResume, MappingTerms, PaymentRowWriteOnResume, ResumeExecutor,
-    RowWritesOnResume,
+    IdempotencyRecordWriteOnResume, MappingTerms, PaymentRowWriteOnResume, RowWritesOnResume,
 };
 
 /// An operation that a plan ends.
@@ -27,12 +26,7 @@ impl Finishing<'_> {
         charge: &ProviderRef,
     ) -> Vec<PlanLine> {
         let marks_paid = status == PaymentStatus::Succeeded;
-        let executor = if marks_paid {
-            self.mapping.adopt
-        } else {
-            self.mapping.fail
-        };
-        let ResumeExecutor::Function(writes) = executor else {
+        let Some(writes) = self.mapping.executor(&status).row_writes() else {
             let mut lines = vec![report, self.decision(status)];
             if marks_paid && self.mapping.application.is_some() {
                 lines.push(PlanLine::ApplicationMayRefund);
@@ -54,7 +48,7 @@ impl Finishing<'_> {
 
     /// Returns the lines that end an operation that was never charged. No payment row is inserted for it.
     pub fn lines_without_charge(&self) -> Vec<PlanLine> {
-        let ResumeExecutor::Function(writes) = self.mapping.fail else {
+        let Some(writes) = self.mapping.fail.row_writes() else {
             return vec![self.decision(PaymentStatus::Failed)];
         };
         let mut lines = Vec::from_iter(self.lease_line(writes));

@@ -9,7 +9,7 @@ use crate::record_history::RecordWithHistory;
 use crate::underway::{
     check_no_open_retry, check_no_open_retry_or_operator_hold, check_no_unclaimed_resume_request,
 };
-use payments::application::{FinishViaAppInstruction, ResumeCommand};
+use payments::application::ResumeCommand;
 use payments::evidence::{ObservedCharge, Statement};
 use payments::ids::EvidenceId;
 use payments::next_step::check_resumable;
@@ -30,7 +30,8 @@ pub(crate) fn plan_resume(
     let step = history.decide(request).step;
     check_resumable(&history.detail, &step)?;
     let resume = Resume { history, request };
-    match step {
+    let instruction = step.instruction(&history.detail, request.step);
+    let mut draft = match step {
         RecoveryStep::Adopt { charge } => resume.mark_paid(charge, None),
         RecoveryStep::Correct { correction, charge } if correction.marks_paid() => {
             resume.mark_paid(charge, Some(correction))
@@ -60,7 +61,12 @@ pub(crate) fn plan_resume(
             advice_for_finished_record(history),
         )),
         RecoveryStep::Refuse(refusal) => Err(refusal),
+    }?;
+    if let Some(command) = instruction.and_then(|instruction| instruction.command) {
+        let newest = history.newest_resume_request_id();
+        draft.lines.push(PlanLine::RunCommand { command, newest });
     }
+    Ok(draft)
 }
 
 struct Resume<'a> {
@@ -91,12 +97,6 @@ impl Resume<'_> {
         );
         let statement = self.statement();
         lines.splice(..0, statement.clone().map(PlanLine::Stated));
-        let instruction =
-            FinishViaAppInstruction::for_recording_charge(detail, &charge, self.request.step);
-        if let Some(command) = instruction.and_then(|instruction| instruction.command) {
-            let newest = self.history.newest_resume_request_id();
-            lines.push(PlanLine::RunCommand { command, newest });
-        }
         // The database compares this amount with the payment's, which may be the charge's subtotal.
         let money = match &detail.record.money {
             Some(ours) if charge.is_for_price(ours) => ours.clone(),

@@ -22,6 +22,8 @@ pub enum PlannedWrite {
         /// Whether the row is left out if the service has written it, or may have written and pruned it.
         only_if_missing: bool,
     },
+    /// The team's own SQL, as it is installed.
+    Sql { text: String },
 }
 
 #[derive(
@@ -33,6 +35,15 @@ pub enum WrittenRow {
     Payment,
     Order,
     Record,
+}
+
+impl PlannedWrite {
+    pub fn sql(&self) -> Option<&str> {
+        match self {
+            Self::Sql { text } => Some(text),
+            Self::Status { .. } | Self::Insert { .. } => None,
+        }
+    }
 }
 
 impl fmt::Display for PlannedWrite {
@@ -47,6 +58,7 @@ impl fmt::Display for PlannedWrite {
                 f,
                 "insert into {into} unless the row exists or may have been pruned"
             ),
+            Self::Sql { .. } => f.write_str("run your SQL"),
         }
     }
 }
@@ -98,6 +110,9 @@ pub(crate) fn planned_writes(
                     && record.payment_status.as_ref() == Some(&step.result),
             });
         }
+    }
+    if record.payment_status.as_ref() != Some(&step.result) {
+        writes.extend(values.sql.clone().map(|text| PlannedWrite::Sql { text }));
     }
     writes
 }

@@ -8,7 +8,7 @@ use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
-use payments::terms::{ColumnWriteOnResume, ResumeExecutor};
+use payments::terms::ColumnWriteOnResume;
 use payments::time::{self, Instant};
 use payments::timeline::{LoggedEvent, TimelineEntry};
 
@@ -218,13 +218,8 @@ fn verify_status_and_charge(
     status: &PaymentStatus,
     charge: &ProviderRef,
 ) -> PlanEffectVerification {
-    let terms = &after.detail.mapping;
-    let finisher = if *status == PaymentStatus::Succeeded {
-        terms.adopt
-    } else {
-        terms.fail
-    };
-    let must_store = !matches!(finisher, ResumeExecutor::Function(writes) if writes.charge != ColumnWriteOnResume::Written);
+    let writes = after.detail.mapping.executor(status).row_writes();
+    let must_store = writes.is_none_or(|writes| writes.charge == ColumnWriteOnResume::Written);
     match (
         verify_payment_status(after, status),
         verify_stored_charge_id(after, charge),

@@ -19,7 +19,6 @@ use payments::pool::Suggestion;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{ClientRetry, RecoveryStep};
 use payments::resume::{Correction, NamedStep, ResumeKind};
-use payments::terms::ResumeExecutor;
 use payments::time::{self, Instant, Now};
 
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
@@ -167,7 +166,7 @@ impl ProposedRecoveryStep {
         let (next, withheld) = (decision.step, decision.withheld);
         let instruction = record.instruction_for_application(&next, named);
         let awaits_payment =
-            next.marks_paid() && record.detail.mapping.adopt == ResumeExecutor::Service;
+            next.marks_paid() && record.detail.mapping.adopt.row_writes().is_none();
         let plan = plan_action(RequestedAction::Resume, named, &record, context, now);
         if let Ok(plan) = &plan
             && let Some(kind) = chosen.resume_kind()

@@ -98,6 +98,40 @@ impl PlanStepResult {
         RetryEffect::Seen
     }
 
+    /// Judges a lookup that was made after `fail_command`. Returns `None` if it shows no money that `before` did not know of.
+    pub fn against_failure(before: &RecordWithHistory, lookup: &Evidence) -> Option<Self> {
+        let known = before.evidence.iter().flat_map(Evidence::charges);
+        let known: Vec<_> = known.filter(|charge| !charge.is_unpaid()).collect();
+        let is_new = |charge: &&ObservedCharge| {
+            charge.holds_money()
+                && charge.determine_charge_owner(&before.detail) == ChargeOwner::ThisPayment
+                && !known
+                    .iter()
+                    .any(|old| old.is_known_by_id(&charge.provider_ref))
+        };
+        if let Some(charge) = lookup.charges().iter().find(is_new) {
+            return Some(Self::new(
+                PlanStepStatus::Contradicted,
+                format!(
+                    "Your command has failed the payment, but {} is {} now. Run unstuck triage.",
+                    charge.provider_ref, charge.class
+                ),
+            ));
+        }
+        let why = lookup.failure().filter(|_| !lookup.had_nothing_to_ask())?;
+        Some(Self::unchecked_failure(&why))
+    }
+
+    pub fn unchecked_failure(why: &str) -> Self {
+        Self::new(
+            PlanStepStatus::NotKnown,
+            format!(
+                "Your command has failed the payment, and the provider could not be asked again: {}.",
+                why.trim_end_matches('.')
+            ),
+        )
+    }
+
     /// Judges a retry of which the provider shows nothing, by what it did to the rows.
     pub fn explain_missing_charge(
         &mut self,

@@ -77,6 +77,9 @@ pub struct PlanEffects {
     /// Each kind of write, after the number of steps that make it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub writes: Vec<String>,
+    /// Each text of the team's own SQL that the steps run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sql: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
     /// The values in the team's commands that a shell would not take as plain text.
@@ -118,6 +121,10 @@ impl PlanEffects {
         Self {
             unusual_values,
             stated,
+            sql: counts
+                .keys()
+                .filter_map(|write| Some(write.sql()?.to_owned()))
+                .collect(),
             unknown_payers: describe_unknown_payers(&retried),
             ages: describe_ages(&retried),
             writes: counts

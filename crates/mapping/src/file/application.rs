@@ -10,6 +10,7 @@ use tomlfile::Place;
 
 use super::finish::FinishSection;
 use crate::finish::{TemplatePiece, split_template};
+use crate::{Mapping, Relation};
 
 /// The maximum timeout of the team's external command. A resume decision is valid for at most this long, so the command
 /// must not run longer.
@@ -17,6 +18,8 @@ pub const MAX_COMMAND_TIMEOUT: Seconds = Seconds(900);
 
 const COMMAND_SYNTAX_HELP: &str = "must be a list that begins with the program, such as [\"bin/finish\", \
  \"{order}\"]. The program's name cannot contain a placeholder";
+
+pub(super) const ENDS_ORDER_NEEDS_ORDERS: &str = "{ends_order} has no value, because the orders are not mapped. Map their table, or leave the placeholder out";
 
 /// Each key, and the keys of which it needs one.
 const DEPENDENT_KEYS: [(&str, &[&str]); 4] = [
@@ -26,7 +29,10 @@ const DEPENDENT_KEYS: [(&str, &[&str]); 4] = [
     ),
     ("step_without_ref", &["event", "step", "resend"]),
     ("resend_at_once", &["resend"]),
-    ("command_timeout", &["command", "retry_command"]),
+    (
+        "command_timeout",
+        &["command", "fail_command", "retry_command"],
+    ),
 ];
 
 impl FinishSection {
@@ -47,10 +53,7 @@ impl FinishSection {
             event: self.event.clone(),
             step: instruction("step", &self.step),
             step_without_ref: instruction("step_without_ref", &self.step_without_ref),
-            command: self
-                .command
-                .as_ref()
-                .and_then(|words| at.key("command").check(self.parse_command(words))),
+            stored_command: None,
             resend_at_once: self.resend_at_once,
             resend: self.resend.clone(),
             second_delivery: if self.idempotent_handler || is_guarded {
@@ -100,15 +103,26 @@ impl FinishSection {
         }
     }
 
-    pub(super) fn retry_command(&self, at: &Place<'_>) -> Option<FinishCommandTemplate> {
-        let at = at.key("retry_command");
-        let command = at.check(self.parse_command(self.retry_command.as_ref()?))?;
-        for part in command.arguments.iter().flat_map(|argument| &argument.0) {
-            if let TemplatePart::Value(name @ (Placeholder::Ref | Placeholder::Event)) = part {
+    /// Reads the command of this key. Only `command` always has a charge.
+    pub(super) fn command(
+        &self,
+        key: &str,
+        words: Option<&[String]>,
+        mapping: &Mapping,
+        at: &Place<'_>,
+    ) -> Option<FinishCommandTemplate> {
+        let at = at.key(key);
+        let command = at.check(self.parse_command(words?))?;
+        for name in [Placeholder::Ref, Placeholder::Event] {
+            if key != "command" && command.uses(&name) {
                 at.report(format!(
                     "{{{name}}} has no value here. Use {{scope}} and {{key}}, or {{payment}}"
                 ));
             }
+        }
+        if command.uses(&Placeholder::EndsOrder) && !mapping.tables.contains_key(&Relation::Orders)
+        {
+            at.report(ENDS_ORDER_NEEDS_ORDERS);
         }
         Some(command)
     }

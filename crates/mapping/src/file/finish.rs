@@ -10,9 +10,10 @@ use serde::Deserialize;
 use toml::Value;
 use tomlfile::Place;
 
+use super::application::ENDS_ORDER_NEEDS_ORDERS;
 use crate::finish::{
     ConfiguredRowValues, ConfiguredValue, DirectWriteAction, Expression, FinishStepWrites,
-    LateWorkerBehaviour, ResumeWritesConfig, RowInsert,
+    LateWorkerBehaviour, OwnSql, ResumeWritesConfig, RowInsert,
 };
 use crate::{Mapping, Relation, UNFINISHED_PAYMENT_STATES};
 
@@ -32,8 +33,11 @@ const LATE_WORKER_HELP: &str = "describe a worker that is still running after it
  Otherwise set worker_life, such as \"15m\", to the time after the lease by which the worker \
  has certainly stopped";
 
-const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`resend`, `event`, `step`, `command`) or by \
+const MARK_PAID_CONFLICT_MESSAGE: &str = "a payment is marked as paid either by your application (`resend`, `event`, `step`) or by \
  the direct writes under `adopt`, not by both. Remove one of them";
+
+const COMMAND_CONFLICT_MESSAGE: &str = "a payment is written either by your command or by this section, not by both. Beside a \
+ command, it may only set columns of idempotency_keys and orders, for a payment that is already final";
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -69,6 +73,9 @@ pub(super) struct FinishSection {
     /// A program and its arguments that record the payment in your application. It runs without a shell after the
     /// decision is stored.
     pub command: Option<Vec<String>>,
+    /// A program and its arguments that mark the payment as failed in your application. It is run in the same way as
+    /// `command`, after the checks under the lock have been repeated.
+    pub fail_command: Option<Vec<String>>,
     /// Your program, with its arguments, that continues the payment of a record without a charge. It charges the
     /// customer, so it must take your service's lease and send the same provider key. It is run in the same way as
     /// `command`, but may be combined with `adopt`, and cannot use the placeholders `{ref}` and `{event}`.
@@ -77,11 +84,11 @@ pub(super) struct FinishSection {
     /// record is finished. A record at `not_sent` can then be marked as not charged while the provider still remembers
     /// its key.
     fenced_send: bool,
-    /// The time limit of `command` and `retry_command`, from `1s` to `15m`.
+    /// The time limit of each command, from `1s` to `15m`.
     #[serde(default = "default_command_timeout", with = "Duration")]
     pub command_timeout: Seconds,
-    /// The writes that mark a payment as paid when the provider has the money. It cannot be combined with `event`,
-    /// `step` or `command`. Default: the decision waits for your service.
+    /// The writes that mark a payment as paid when the provider has the money. It cannot be combined with `resend`,
+    /// `event` or `step`. Default: the decision waits for your service.
     adopt: Option<StepSection>,
     /// The writes for a charge that was declined, was refunded in full, or does not exist. It also goes with `resend`,
     /// `command`, `event` and `step`. Default: the decision waits for your service.
@@ -105,6 +112,9 @@ pub(super) enum LateWorker {
 
 #[derive(Deserialize, JsonSchema)]
 struct StepSection {
+    /// Your own UPDATE, INSERT and SELECT statements, with placeholders. They run after the rows of this section, if the
+    /// payment's state changes. Only `adopt` and `fail` take them.
+    sql: Option<String>,
     /// The columns to set on the record.
     idempotency_keys: Option<Row>,
     /// The columns to set on the payment. If no unfinished state of payments is mapped, the row is inserted.
@@ -135,7 +145,12 @@ impl FinishSection {
             .iter()
             .any(|role| role == "idempotency_keys.points");
         let uncharged = UnchargedTerms {
-            retry_command: self.retry_command(at),
+            retry_command: self.command(
+                "retry_command",
+                self.retry_command.as_deref(),
+                mapping,
+                at,
+            ),
             send: match (self.fenced_send, has_guessed_points) {
                 (true, true) => SendFence::OnGuessedPoints,
                 (true, false) => SendFence::Declared,
@@ -143,9 +158,19 @@ impl FinishSection {
             },
         };
         let application = self.application(at);
-        if application.is_some() && self.adopt.is_some() {
+        if self.adopt.is_some() && ["resend", "event", "step"].iter().any(|key| at.has(key)) {
             at.key("adopt").report(MARK_PAID_CONFLICT_MESSAGE);
         }
+        let commands = [
+            (
+                DirectWriteAction::Adopt,
+                self.command("command", self.command.as_deref(), mapping, at),
+            ),
+            (
+                DirectWriteAction::Fail,
+                self.command("fail_command", self.fail_command.as_deref(), mapping, at),
+            ),
+        ];
         let mut steps = BTreeMap::new();
         for (action, step) in [
             (DirectWriteAction::Adopt, self.adopt),
@@ -153,13 +178,31 @@ impl FinishSection {
             (DirectWriteAction::Hold, self.hold),
             (DirectWriteAction::Release, self.release),
         ] {
-            steps.extend(
-                step.map(|step| (action, step_writes(step, mapping, &at.key(action.as_str())))),
-            );
+            steps.extend(step.map(|step| {
+                (
+                    action,
+                    step_writes(action, step, mapping, &at.key(action.as_str())),
+                )
+            }));
+        }
+        let writes_rows = !steps.is_empty();
+        for (action, command) in commands
+            .into_iter()
+            .filter(|(_, command)| command.is_some())
+        {
+            let writes = steps.entry(action).or_default();
+            if writes.sql.is_some()
+                || !writes.inserts.is_empty()
+                || writes.updates.contains_key(&Relation::Payments)
+            {
+                at.key(action.as_str()).report(COMMAND_CONFLICT_MESSAGE);
+            }
+            writes.command = command;
         }
         // A late worker can only overwrite what the installed function writes, or send after a proof of absence.
         let may_omit_both = application.is_some()
-            && steps.is_empty()
+            && !writes_rows
+            && !at.has("fail_command")
             && uncharged == UnchargedTerms::default()
             && self.worker_life.is_none();
         if self.late_worker.is_some() == self.worker_life.is_some() && !may_omit_both {
@@ -204,8 +247,25 @@ fn find_relation_by_name(mapping: &Mapping, name: &str) -> Option<Relation> {
     )
 }
 
-fn step_writes(step: StepSection, mapping: &Mapping, at: &Place<'_>) -> FinishStepWrites {
+fn own_sql(action: DirectWriteAction, text: &str, mapping: &Mapping) -> Result<OwnSql, String> {
+    if !action.marks_paid_or_failed() {
+        return Err("only `adopt` and `fail` take SQL".to_owned());
+    }
+    let sql = OwnSql::parse(text)?;
+    if sql.uses("ends_order") && !mapping.tables.contains_key(&Relation::Orders) {
+        return Err(ENDS_ORDER_NEEDS_ORDERS.to_owned());
+    }
+    Ok(sql)
+}
+
+fn step_writes(
+    action: DirectWriteAction,
+    step: StepSection,
+    mapping: &Mapping,
+    at: &Place<'_>,
+) -> FinishStepWrites {
     let mut writes = FinishStepWrites {
+        sql: (step.sql).and_then(|text| at.key("sql").check(own_sql(action, &text, mapping))),
         line: at.line(),
         ..FinishStepWrites::default()
     };
@@ -250,7 +310,7 @@ fn step_writes(step: StepSection, mapping: &Mapping, at: &Place<'_>) -> FinishSt
                 .collect();
             let known = known.join(", ");
             at.report(format!(
-                "a step can only update {known}. To add a row to another table, write insert.{name}"
+                "rows can only update {known}. To add a row to another table, write insert.{name}. To update one, write `sql`"
             ));
             continue;
         };

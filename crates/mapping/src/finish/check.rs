@@ -6,14 +6,28 @@ use super::fit::describe_type_mismatch;
 use super::statement::{
     WriteStatement, WriteTarget, direct_write_statements, find_table_with_lease_columns,
 };
-use super::{ConfiguredValue, DirectWriteAction, Placeholder};
+use super::{ConfiguredValue, DirectWriteAction, FinishStepWrites, Placeholder};
 use crate::{ColumnRoleSource, Relation, Schema};
+
+const SQL_CANNOT_BE_GUARDED: &str = "the rows that `sql` changes cannot be counted on Citus or in foreign tables. Use `command` and `fail_command`";
 
 /// The line number and the message of a mistake in the `[finish]` section, which configures what a resume writes.
 type FinishConfigError = (usize, String);
 
 /// Checks `[finish]` against the tables. The error is the first mistake, with its line and what to write instead.
 pub(crate) fn validate_resume_writes_config(schema: &Schema) -> Result<(), String> {
+    for step in DirectWriteAction::OUTCOMES {
+        if let Some(writes) = schema.mapping.step_writes(step)
+            && writes.sql.is_some()
+            && (schema.is_citus_coordinator() || schema.write_obstacle().is_some())
+        {
+            return Err(schema.prefix_with_config_location(
+                step,
+                writes.line,
+                SQL_CANNOT_BE_GUARDED,
+            ));
+        }
+    }
     let Some(finish) = schema.finish_config_if_supported() else {
         return Ok(());
     };
@@ -21,6 +35,9 @@ pub(crate) fn validate_resume_writes_config(schema: &Schema) -> Result<(), Strin
         let Some(writes) = finish.steps.get(step) else {
             continue;
         };
+        if !schema.writes_step(*step) && writes.command.is_some() {
+            continue;
+        }
         let all = direct_write_statements(schema, *step);
         let checked = all.iter().try_for_each(|statement| {
             validate_written_table_and_columns(schema, statement)?;
@@ -29,7 +46,8 @@ pub(crate) fn validate_resume_writes_config(schema: &Schema) -> Result<(), Strin
         });
         checked
             .and_then(|()| {
-                check_step_writes_all_stuck_rows(schema, *step, &all)
+                check_step_writes_all_stuck_rows(schema, *step, writes, &all)
+                    .and_then(|()| check_own_sql(schema, writes))
                     .map_err(|what| (writes.line, what))
             })
             .map_err(|(line, what)| schema.prefix_with_config_location(*step, line, &what))?;
@@ -129,32 +147,54 @@ fn validate_written_table_and_columns(
             column.name
         ));
     }
-    for placeholder in statement
-        .row
-        .values
-        .values()
-        .flat_map(ConfiguredValue::placeholders)
-    {
-        let (relation, column) = match placeholder {
-            Placeholder::Record(column) => (Relation::IdempotencyKeys, column),
-            Placeholder::Payment(column) => (Relation::Payments, column),
-            Placeholder::Named(_) => continue,
-        };
-        let Some(found) = schema.catalog_entry_for_relation(relation) else {
-            return wrong(format!(
-                "a placeholder names a column of {}, which is not mapped to a table",
-                relation.as_str()
-            ));
-        };
-        if found.column(column).is_none() {
-            return wrong(format!(
-                "a placeholder names the unknown column {column}. The columns of {} are {}",
-                found.name,
-                found.column_names()
+    let values = statement.row.values.values();
+    for placeholder in values.flat_map(ConfiguredValue::placeholders) {
+        if *placeholder == Placeholder::Named("ends_order") {
+            return wrong("{ends_order} is for `sql` and commands. Rows write the order only where it is true".to_owned());
+        }
+        check_placeholder_column(schema, placeholder).or_else(wrong)?;
+    }
+    Ok(())
+}
+
+fn check_placeholder_column(schema: &Schema, placeholder: &Placeholder) -> Result<(), String> {
+    let (relation, column) = match placeholder {
+        Placeholder::Record(column) => (Relation::IdempotencyKeys, column),
+        Placeholder::Payment(column) => (Relation::Payments, column),
+        Placeholder::Named(_) => return Ok(()),
+    };
+    let Some(found) = schema.catalog_entry_for_relation(relation) else {
+        return Err(format!(
+            "a placeholder names a column of {}, which is not mapped to a table",
+            relation.as_str()
+        ));
+    };
+    if found.column(column).is_none() {
+        return Err(format!(
+            "a placeholder names the unknown column {column}. The columns of {} are {}",
+            found.name,
+            found.column_names()
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that the result of the team's SQL can be judged. The server checks the statements when they are installed.
+fn check_own_sql(schema: &Schema, writes: &FinishStepWrites) -> Result<(), String> {
+    let Some(sql) = &writes.sql else {
+        return Ok(());
+    };
+    for relation in super::GUARDED_RELATIONS {
+        if schema.table(relation).is_some() && !schema.updates_relation(relation) {
+            return Err(format!(
+                "the rows that `sql` changes can be counted only in a table, and {} maps a view or a SELECT. Map the \
+                 table itself, or use `command` and `fail_command`",
+                schema.mapping.config_section_name(relation)
             ));
         }
     }
-    Ok(())
+    sql.placeholders()
+        .try_for_each(|placeholder| check_placeholder_column(schema, placeholder))
 }
 
 /// Checks that the status which a `[finish]` statement writes is one that the table mapping defines as final.
@@ -227,6 +267,7 @@ fn check_written_status_is_final(
 fn check_step_writes_all_stuck_rows(
     schema: &Schema,
     step: DirectWriteAction,
+    writes: &FinishStepWrites,
     all: &[WriteStatement],
 ) -> Result<(), String> {
     let has = |target: WriteTarget| all.iter().any(|statement| statement.target == target);
@@ -279,13 +320,16 @@ fn check_step_writes_all_stuck_rows(
             schema.mapping.config_section_name(Relation::Payments)
         ));
     }
+    if writes.has_own_code() {
+        return Ok(());
+    }
     // Some services keep no payment row for a decline. A payment that has one is then refused.
     let fails_record_alone =
         step == DirectWriteAction::Fail && has(WriteTarget::Update(Relation::IdempotencyKeys));
     if is_unfinished && !has(WriteTarget::Update(Relation::Payments)) && !fails_record_alone {
         return Err(
             "the payment would stay unfinished after this step. Add payments = { … } with its \
-             new status"
+             new status, or write `sql`"
                 .to_owned(),
         );
     }

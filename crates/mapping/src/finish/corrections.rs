@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use strum::VariantArray as _;
 
 use super::statement::{WriteStatement, WriteTarget, direct_write_statements};
-use super::{DirectWriteAction, DuplicateRowCheck, application_mark_paid_config};
+use super::{DirectWriteAction, DuplicateRowCheck, FinishStepWrites, application_mark_paid_config};
 use crate::sql::quote_literal;
 use crate::template::QueryTemplates;
 use crate::{Relation, Schema};
@@ -21,9 +21,13 @@ impl Schema {
 
     /// Whether any correction is possible. Where `[finish]` writes failures, that of a wrong `none` always is.
     pub(crate) fn may_correct(&self) -> bool {
-        let writes = |step| !direct_write_statements(self, step).is_empty();
+        let writes = |step| self.writes_step(step) || self.mapping.command(step).is_some();
         self.allows_corrections()
-            || (writes(DirectWriteAction::Adopt) && writes(DirectWriteAction::Fail))
+            || self.mapping.command(DirectWriteAction::Fail).is_some()
+                && writes(DirectWriteAction::Adopt)
+            || DirectWriteAction::OUTCOMES
+                .iter()
+                .all(|step| self.writes_step(*step))
     }
 
     pub(crate) fn corrections(&self) -> Corrections {
@@ -85,7 +89,13 @@ fn gap(schema: &Schema, correction: Correction) -> Option<StepRefusal> {
         DirectWriteAction::Fail
     };
     let writes = direct_write_statements(schema, step);
-    if writes.is_empty() {
+    // SQL and commands run whenever the payment's state changes, which that of a waiting order's payment does not.
+    let has_own_code =
+        (schema.mapping.step_writes(step)).is_some_and(FinishStepWrites::has_own_code);
+    if has_own_code && correction != Correction::WaitingOrder {
+        return None;
+    }
+    if !schema.writes_step(step) {
         return application_mark_paid_config(&schema.mapping)
             .is_none()
             .then(|| {

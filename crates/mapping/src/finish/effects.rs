@@ -35,11 +35,13 @@ pub(crate) fn describe_direct_write_effects(
         });
         IdempotencyRecordWriteOnResume::Done { code }
     });
-    let has_triggers = all.iter().any(|statement| {
-        statement
-            .catalog_table(schema)
-            .is_some_and(|table| table.has_triggers)
-    });
+    let sql = schema.own_sql(step);
+    let has_triggers = sql.is_some()
+        || all.iter().any(|statement| {
+            statement
+                .catalog_table(schema)
+                .is_some_and(|table| table.has_triggers)
+        });
     let column_write = |is_written: bool| match (is_written, has_triggers) {
         (true, _) => ColumnWriteOnResume::Written,
         (false, true) => ColumnWriteOnResume::LeftToTriggers,
@@ -57,16 +59,24 @@ pub(crate) fn describe_direct_write_effects(
         placeholders
             .any(|placeholder| matches!(placeholder, Placeholder::Named("ref" | "found_ref")))
     };
+    let has_payments_in_sql = sql.is_some() && schema.table(Relation::Payments).is_some();
     let expires_at = role(Relation::IdempotencyKeys, "expires_at");
     let payments = [
         with(WriteTarget::Update(Relation::Payments)),
         with(WriteTarget::InsertPayment),
     ];
-    (!all.is_empty()).then(|| ResumeFunctionWrites {
+    schema.writes_step(step).then(|| ResumeFunctionWrites {
+        has_sql: sql.is_some(),
         record: record.unwrap_or(IdempotencyRecordWriteOnResume::None),
-        updates_payment: with(WriteTarget::Update(Relation::Payments)).is_some(),
-        inserts_payment: with(WriteTarget::InsertPayment).is_some(),
-        attempt_on: find_table_with_attempt_counter(schema),
+        updates_payment: with(WriteTarget::Update(Relation::Payments)).is_some()
+            || has_payments_in_sql,
+        inserts_payment: with(WriteTarget::InsertPayment).is_some()
+            || (has_payments_in_sql && step == DirectWriteAction::Adopt),
+        attempt_on: find_table_with_attempt_counter(schema).filter(|relation| {
+            with(WriteTarget::Update(*relation))
+                .or(with(WriteTarget::InsertPayment))
+                .is_some()
+        }),
         needs_order: with(WriteTarget::InsertPayment).is_some_and(|payment| {
             payment.uses_placeholder(|used| *used == Placeholder::Named("order"))
         }),
@@ -97,6 +107,8 @@ impl Schema {
     fn step_values(&self, step: DirectWriteAction) -> StepValues {
         let mut values = StepValues {
             order_status: self.order_status_set_by_action(step),
+            sql: self.own_sql(step).map(|sql| sql.text.clone()),
+            sql_asks_about_order: self.own_sql(step).is_some_and(|sql| sql.uses("ends_order")),
             ..StepValues::default()
         };
         for statement in direct_write_statements(self, step) {

@@ -20,10 +20,32 @@ const REFUSAL_ERRCODE_CLAUSE: &str = "USING ERRCODE = 'UN001'";
 /// How long an action waits for a row that the service has locked.
 pub(crate) const LOCK_TIMEOUT: &str = "3s";
 
+/// Makes a team's SQL give up a lock long before the server looks for a deadlock, so that the live service never loses one.
+pub(super) const WAIT_BRIEFLY: &str = "PERFORM set_config('lock_timeout', \
+    least(200, ceil(200 * extract(epoch FROM current_setting('deadlock_timeout')::interval)))::text, true);";
+
 const PAYMENT_NOT_FINAL_CONDITION: &str =
     "p_target.payment_status IN ('created', 'pending', 'unknown')";
 
 const PAYMENT_FAILED_CONDITION: &str = "p_target.payment_status = 'failed'";
+
+/// The database role that writes a step's rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Writer {
+    /// `unstuck_books`, which may write only the columns that `[finish]` names.
+    Books,
+    /// `unstuck_sql`, with which the service's triggers work as they are.
+    Sql,
+}
+
+impl Writer {
+    pub(crate) fn of(schema: &Schema, step: DirectWriteAction) -> Self {
+        if schema.has_own_sql() && step.marks_paid_or_failed() {
+            return Self::Sql;
+        }
+        Self::Books
+    }
+}
 
 /// Returns the body of the SQL function `service_writes(p_target, p_step)`, which says whether the installed function
 /// writes this `[finish]` step for this payment operation.
@@ -34,8 +56,20 @@ pub(crate) fn can_write_function_body(schema: &Schema) -> String {
     };
     let written = DirectWriteAction::VARIANTS
         .iter()
-        .filter(|step| !direct_write_statements(schema, **step).is_empty());
+        .filter(|step| schema.writes_step(**step));
     let cases = written.map(|step| match step {
+        // The command writes every payment whose state changes.
+        _ if schema.mapping.command(*step).is_some() => {
+            let state = if *step == DirectWriteAction::Adopt {
+                "succeeded"
+            } else {
+                "failed"
+            };
+            format!(
+                " OR (p_step = '{}' AND (p_target).payment_status = '{state}')",
+                step.as_str()
+            )
+        }
         DirectWriteAction::Adopt | DirectWriteAction::Fail => {
             format!(" OR p_step = '{}'", step.as_str())
         }
@@ -68,6 +102,9 @@ pub(crate) fn lock_rows_function_body(
         )
         .ok();
     }
+    if schema.has_own_sql() {
+        writeln!(body, "  {WAIT_BRIEFLY}").ok();
+    }
     if schema.updates_relation(Relation::IdempotencyKeys) {
         let record = idempotency_key_condition(schema, Relation::IdempotencyKeys, "$1", "$2");
         let keys = schema.qualified_table_name(Relation::IdempotencyKeys);
@@ -97,27 +134,32 @@ pub(crate) fn lock_rows_function_body(
     body + "END"
 }
 
-/// `service_write(p_target, p_step, p_values)`: runs the statements of a step, and returns the payment's id.
+/// `service_write(p_target, p_step, p_values)`: runs the statements of a step, and returns the payment's id. For
+/// [`Writer::Sql`] it is `team_rows`, which returns the values of all placeholders, and leaves deferred constraints to the guard.
 ///
 /// The caller holds the locks, and has compared the rows with the versions that the plan was made for. It sets `order_write` in
 /// `p_values` to `all` or `keep_status` if the order is to be written. Values are computed in UTC, and written in the team's zone,
 /// in which its triggers and defaults expect to run.
-pub(crate) fn write_rows_function_body(schema: &Schema) -> String {
+pub(crate) fn write_rows_function_body(schema: &Schema, writer: Writer) -> String {
     let mut body = format!(
         "#variable_conflict use_column\nDECLARE\n  {PLACEHOLDER_VALUES_VARIABLE} jsonb := {};\n  unstuck_zone text := {};\n  \
          unstuck_column text;\n  unstuck_rows bigint;\nBEGIN\n",
         placeholder_values_sql(schema),
         zone::application_time_zone_sql(schema)
     );
+    if writer == Writer::Sql {
+        writeln!(body, "  {WAIT_BRIEFLY}").ok();
+    }
     for step in DirectWriteAction::VARIANTS {
-        let all = direct_write_statements(schema, *step);
-        if all.is_empty() {
+        if !schema.writes_step(*step) || Writer::of(schema, *step) != writer {
             continue;
         }
+        let all = direct_write_statements(schema, *step);
         writeln!(body, "  IF p_step = '{}' THEN", step.as_str()).ok();
         let uses = |wanted: fn(&Placeholder) -> bool| {
             all.iter()
                 .any(|statement| statement.uses_placeholder(wanted))
+                || (schema.own_sql(*step)).is_some_and(|sql| sql.placeholders().any(wanted))
         };
         if uses(|placeholder| matches!(placeholder, Placeholder::Record(_))) {
             body.push_str(&load_row_sql(schema, Relation::IdempotencyKeys, "record"));
@@ -131,10 +173,14 @@ pub(crate) fn write_rows_function_body(schema: &Schema) -> String {
         body.push_str("  END IF;\n");
     }
     let set_zone = set_time_zone_sql(schema, "unstuck_zone");
+    let end = match writer {
+        Writer::Books => format!(
+            "SET CONSTRAINTS ALL IMMEDIATE;\n  RETURN {PLACEHOLDER_VALUES_VARIABLE} ->> 'payment';"
+        ),
+        Writer::Sql => format!("RETURN {PLACEHOLDER_VALUES_VARIABLE};"),
+    };
     body + &format!(
-        "  {set_zone}\n  \
-         SET CONSTRAINTS ALL IMMEDIATE;\n  \
-         RETURN {PLACEHOLDER_VALUES_VARIABLE} ->> 'payment';\n\
+        "  {set_zone}\n  {end}\n\
          EXCEPTION WHEN data_exception OR check_violation OR not_null_violation THEN\n  \
          IF unstuck_column IS NULL THEN\n    RAISE;\n  END IF;\n  \
          RAISE EXCEPTION 'The value that [finish.%] gives % is NULL or does not fit its column (SQLSTATE %). Correct that value or \
@@ -491,11 +537,17 @@ fn pruning_check_sql(
     exists: &str,
 ) -> Vec<String> {
     let variable = PLACEHOLDER_VALUES_VARIABLE;
+    let earlier = match Writer::of(schema, DirectWriteAction::Adopt) {
+        Writer::Books => "unstuck.service_earlier_paid(p_target)",
+        Writer::Sql => "nullif(p_values -> 'earlier_paid', 'null')",
+    };
     let mut lines = vec![
         "IF unstuck_rows = 0 AND p_target.payment_status = 'succeeded' THEN".to_owned(),
-        format!("  DECLARE unstuck_own jsonb := {variable}; unstuck_own_row record := unstuck_new; unstuck_earlier jsonb;"),
+        format!(
+            "  DECLARE unstuck_own jsonb := {variable}; unstuck_own_row record := unstuck_new; unstuck_earlier jsonb;"
+        ),
         "  BEGIN".to_owned(),
-        "    FOR unstuck_earlier IN SELECT jsonb_array_elements(unstuck.service_earlier_paid(p_target)) LOOP".to_owned(),
+        format!("    FOR unstuck_earlier IN SELECT jsonb_array_elements({earlier}) LOOP"),
         format!("      {variable} := unstuck_own || unstuck_earlier;"),
     ];
     for value in statement.column_values(schema) {

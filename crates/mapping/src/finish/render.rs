@@ -93,6 +93,27 @@ fn id_placeholder_type<'s>(schema: &'s Schema, placeholder: &str) -> &'s str {
         .map_or("", |source| bound.column_source_type(source))
 }
 
+/// Returns the mapped column that a placeholder stands for, if there is one.
+pub(super) fn placeholder_column<'s>(
+    schema: &'s Schema,
+    placeholder: &Placeholder,
+) -> Option<(Relation, &'s str)> {
+    let (payments, records) = (Relation::Payments, Relation::IdempotencyKeys);
+    let (role, tables): (&str, &[Relation]) = match placeholder {
+        Placeholder::Named("payment") => ("id", &[payments]),
+        Placeholder::Named("order") => ("order_id", &[payments, records]),
+        Placeholder::Named("ref") => ("provider_ref", &[payments, records]),
+        Placeholder::Named(role @ ("amount" | "currency")) => (role, &[payments, records]),
+        Placeholder::Named(role @ ("scope" | "key")) => (role, &[records]),
+        Placeholder::Named(_) | Placeholder::Record(_) | Placeholder::Payment(_) => return None,
+    };
+    let column_in = |relation: &Relation| {
+        let column = schema.table(*relation)?.column_name_for_role(role)?;
+        Some((*relation, column))
+    };
+    tables.iter().find_map(column_in)
+}
+
 /// Returns the SQL type that a `[finish]` placeholder has in an expression.
 pub(super) fn placeholder_type<'s>(schema: &'s Schema, placeholder: &Placeholder) -> &'s str {
     match placeholder {
@@ -104,6 +125,7 @@ pub(super) fn placeholder_type<'s>(schema: &'s Schema, placeholder: &Placeholder
         }
         Placeholder::Named("amount" | "amount_minor" | "attempt") => "int8",
         Placeholder::Named("uuid") => "uuid",
+        Placeholder::Named("ends_order") => "bool",
         Placeholder::Named(name @ ("order" | "payment")) => match id_placeholder_type(schema, name)
         {
             own @ ("uuid" | "numeric") => own,
@@ -126,7 +148,7 @@ pub(super) fn expression_sql(schema: &Schema, expression: &Expression) -> String
     format!("({})", words.collect::<Vec<_>>().join(" "))
 }
 
-fn typed_placeholder_sql(schema: &Schema, placeholder: &Placeholder) -> String {
+pub(super) fn typed_placeholder_sql(schema: &Schema, placeholder: &Placeholder) -> String {
     let of_row = |relation: Relation, key: &str, column: &str| {
         let table = schema.qualified_table_name(relation);
         let row = format!("nullif({PLACEHOLDER_VALUES_VARIABLE} -> '{key}', 'null')");

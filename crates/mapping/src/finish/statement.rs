@@ -3,7 +3,7 @@
 use strum::VariantArray as _;
 
 use super::{
-    ConfiguredRowValues, ConfiguredValue, DirectWriteAction, FinishStepWrites, Placeholder,
+    ConfiguredRowValues, ConfiguredValue, DirectWriteAction, FinishStepWrites, Placeholder, Writer,
 };
 use crate::catalog::CatalogTable;
 use crate::link::PaymentToRecordLink;
@@ -104,6 +104,16 @@ pub fn direct_write_statements(schema: &Schema, step: DirectWriteAction) -> Vec<
     configured_statements(schema, step)
 }
 
+/// Returns the statements of every step whose rows this role writes.
+pub(crate) fn statements_of_writer(
+    schema: &Schema,
+    writer: Writer,
+) -> impl Iterator<Item = (DirectWriteAction, WriteStatement)> {
+    let steps = DirectWriteAction::VARIANTS.iter().copied();
+    let own = steps.filter(move |step| Writer::of(schema, *step) == writer);
+    own.flat_map(|step| std::iter::repeat(step).zip(direct_write_statements(schema, step)))
+}
+
 /// Returns the statements of a step, whether or not this server can run them.
 pub(crate) fn configured_statements(
     schema: &Schema,
@@ -188,7 +198,8 @@ fn add_version_increments(schema: &Schema, step: DirectWriteAction, writes: &mut
         };
         let is_inserted = relation == Relation::Payments && !table.has_unfinished_state_mapping();
         let is_held = step == DirectWriteAction::Hold && relation != Relation::Orders;
-        if (is_held && !is_inserted) || find_table_with_attempt_counter(schema) == Some(relation) {
+        let counts = find_table_with_attempt_counter(schema) == Some(relation);
+        if (is_held && !is_inserted) || (counts && !writes.has_own_code()) {
             let line = writes.line;
             writes
                 .updates
@@ -198,10 +209,7 @@ fn add_version_increments(schema: &Schema, step: DirectWriteAction, writes: &mut
                     ..ConfiguredRowValues::default()
                 });
         }
-        let value = match (
-            is_inserted,
-            find_table_with_attempt_counter(schema) == Some(relation),
-        ) {
+        let value = match (is_inserted, counts) {
             (false, _) => ConfiguredValue::Increment,
             (true, true) => ConfiguredValue::from_placeholder("attempt"),
             (true, false) => continue,
@@ -321,12 +329,22 @@ impl Schema {
     pub fn finish_needs_whole_charge(&self) -> bool {
         let is_of_charge = |used: &Placeholder| matches!(used, Placeholder::Named(name) if super::render::CHARGE_PLACEHOLDERS.contains(name));
         let all = direct_write_statements(self, DirectWriteAction::Adopt);
+        let sql = self.own_sql(DirectWriteAction::Adopt);
         all.iter()
             .any(|statement| statement.uses_placeholder(is_of_charge))
+            || sql.is_some_and(|sql| sql.placeholders().any(is_of_charge))
     }
 
-    /// Returns true if any step of `[finish]` updates this mapped table.
+    /// Whether the installed function writes this step, by rows or by SQL.
+    pub fn writes_step(&self, step: DirectWriteAction) -> bool {
+        self.own_sql(step).is_some() || !direct_write_statements(self, step).is_empty()
+    }
+
+    /// Returns true if any step of `[finish]` may update this mapped table.
     pub(crate) fn updates_relation(&self, relation: Relation) -> bool {
+        if self.has_own_sql() && super::GUARDED_RELATIONS.contains(&relation) {
+            return (self.catalog_entry_for_relation(relation)).is_some_and(|table| table.is_table);
+        }
         DirectWriteAction::VARIANTS
             .iter()
             .any(|step| self.update_statement(*step, relation).is_some())

@@ -7,8 +7,6 @@ use crate::catalog::CatalogColumn;
 use crate::sql::{quote_identifier, quote_literal};
 use crate::{Relation, Schema, UNFINISHED_PAYMENT_STATES, library};
 
-const STEPS: [DirectWriteAction; 2] = [DirectWriteAction::Adopt, DirectWriteAction::Fail];
-
 /// The number of rows among which open ones are searched for, so that a large table does not hold the installation up.
 const MAX_ROWS_SEARCHED: usize = 200_000;
 
@@ -19,7 +17,11 @@ impl Schema {
             return Some(mistake.to_owned());
         }
         let unfit = unfit_values(self).into_iter().next();
-        unfit.or_else(|| STEPS.iter().find_map(|step| self.unrecognisable_row(*step)))
+        unfit.or_else(|| {
+            DirectWriteAction::OUTCOMES
+                .iter()
+                .find_map(|step| self.unrecognisable_row(*step))
+        })
     }
 
     /// A step meets a final payment if a worker died before it finished the record, and in a correction. It then has
@@ -51,7 +53,7 @@ impl Schema {
 /// Returns the part of the install script that fails if a CHECK constraint rejects what a step writes.
 pub(crate) fn sql_checking_constraints(schema: &Schema) -> String {
     let mut probes = Vec::new();
-    for step in STEPS {
+    for step in DirectWriteAction::OUTCOMES {
         for statement in direct_write_statements(schema, step) {
             probes.extend(probes_of(schema, step, &statement));
         }

@@ -56,6 +56,7 @@ const PLACEHOLDER_NAMES: &[&str] = &[
     "actor",
     "attempt",
     "outcome",
+    "ends_order",
     "uuid",
     "null",
 ];
@@ -91,6 +92,16 @@ pub(crate) fn split_template(text: &str) -> Result<Vec<TemplatePiece<String>>, S
     }
     pieces.extend((!plain.is_empty()).then_some(TemplatePiece::Literal(plain)));
     Ok(pieces)
+}
+
+impl Placeholder {
+    /// Whether it has a value only if the operation has a record or a payment.
+    pub(super) fn needs_row(&self) -> bool {
+        matches!(
+            self,
+            Self::Named("payment" | "scope" | "key") | Self::Record(_) | Self::Payment(_)
+        )
+    }
 }
 
 impl FromStr for Placeholder {

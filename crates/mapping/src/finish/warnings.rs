@@ -33,7 +33,14 @@ pub(crate) fn finish_config_warnings(schema: &Schema) -> Vec<String> {
             .finish_config_if_supported()
             .and_then(|finish| finish.steps.get(step));
         if let Some(writes) = writes.filter(|_| step.marks_paid_or_failed()) {
-            let gaps = describe_missing_writes(schema, *step, &all).into_iter();
+            let gaps = match &writes.sql {
+                Some(sql) => sql.quoted_placeholders.iter().map(|quoted| format!(
+                    "`sql` has {quoted}, which is plain text. Leave the quotes out to get its value"
+                )).collect(),
+                None if writes.command.is_some() => Vec::new(),
+                None => describe_missing_writes(schema, *step, &all),
+            };
+            let gaps = gaps.into_iter();
             warnings.extend(
                 gaps.map(|gap| schema.prefix_with_config_location(*step, writes.line, &gap)),
             );

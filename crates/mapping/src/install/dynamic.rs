@@ -33,7 +33,7 @@ pub(super) fn dynamic_sql_function_body(select: &str, takes: &str, gives: &str) 
         let before = values.iter().take_while(|known| **known != value).count();
         query.extend(["$", &before.saturating_add(1).to_string(), rest]);
     }
-    let quote = unused_dollar_quote_tag(&query);
+    let quote = unused_dollar_quote_tag("$body$", &query);
     let execute = format!("EXECUTE {quote}\n{query}\n{quote}");
     let using = values.join(", ");
     if gives.starts_with("SETOF ") {

@@ -14,8 +14,8 @@ use crate::working_set::KeyQueries;
 use crate::{ColumnRoleSource, Mapping, Relation, RelationMapping, Schema};
 use monitor::snapshot::Signal;
 use payments::terms::{
-    BookedIn, FinishViaApplicationConfig, IdempotencyRecords, OrderPaymentModel,
-    PaymentsAllowedPerOrder, ServiceRowWriteSupport, TableMappingVersion,
+    BookedIn, IdempotencyRecords, OrderPaymentModel, PaymentsAllowedPerOrder,
+    ServiceRowWriteSupport, TableMappingVersion,
 };
 use payments::time::Seconds;
 use reconcile::rule::{PAYMENT_VS_ORDER_RULE_IDS, Severity};
@@ -118,6 +118,10 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
     profile.terms = direct_write_capabilities(schema);
     profile.direct_writes = determine_direct_write_support(schema);
     profile.application = finish::application_mark_paid_config(&schema.mapping).cloned();
+    profile.command = schema.mapping.command(DirectWriteAction::Adopt).cloned();
+    profile.fail_command = schema.mapping.command(DirectWriteAction::Fail).cloned();
+    profile.records_rowless_charges =
+        schema.mapping.records_rowless_charges() && schema.mapping.resend_endpoint().is_none();
     profile.corrections = schema.corrections();
     profile.uncharged = schema.mapping.uncharged_terms();
     profile.finish_values = schema.finish_values();
@@ -128,7 +132,7 @@ fn generate_queries_for_schema(schema: &Schema, installed: SchemaInstallLevel) -
 fn mapping_version(schema: &Schema) -> TableMappingVersion {
     let roles = Mapping::fingerprint_text(Some(&schema.mapping));
     let step = finish::application_mark_paid_config(&schema.mapping)
-        .map(FinishViaApplicationConfig::fingerprint_text);
+        .map(|own| own.fingerprint_text(schema.mapping.command(DirectWriteAction::Adopt)));
     TableMappingVersion {
         installed: GeneratedInstallSql::new(schema).functions_hash().to_owned(),
         settings: payments::fingerprint::sha256([&roles, &step.unwrap_or_default()]),

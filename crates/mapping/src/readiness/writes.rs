@@ -7,12 +7,11 @@ use std::sync::LazyLock;
 
 use monitor::readiness::ReadinessProblem;
 use serde::{Deserialize, Serialize};
-use strum::VariantArray as _;
 
 use super::constraints::CheckConstraint;
 use super::row_security_tables_sql;
 use crate::Schema;
-use crate::finish::{self, ConfiguredRowValues, DirectWriteAction, DuplicateRowCheck};
+use crate::finish::{self, ConfiguredRowValues, DuplicateRowCheck, Writer};
 use callers::{LimitedWrite, MissingSetting, UnusableObject};
 
 /// The query for the [`WriteFacts`]. It asks about row security as the installed functions do, but for their role.
@@ -36,30 +35,28 @@ pub struct TableUse {
 
 pub fn table_uses(schema: &Schema) -> Vec<TableUse> {
     let mut uses = Vec::new();
-    for step in DirectWriteAction::VARIANTS {
-        for statement in finish::direct_write_statements(schema, *step) {
-            let Some(table) = statement.catalog_table(schema) else {
-                continue;
-            };
-            let write = TableUse {
+    for (step, statement) in finish::statements_of_writer(schema, Writer::Books) {
+        let Some(table) = statement.catalog_table(schema) else {
+            continue;
+        };
+        let write = TableUse {
+            nth: uses.len(),
+            mapped: statement.table.clone(),
+            qualified: table.qualified_name(),
+            privilege: statement.required_privilege(),
+            columns: statement.row.values.keys().cloned().collect(),
+            row: statement.row.clone(),
+        };
+        uses.push(write.clone());
+        if let DuplicateRowCheck::Where { columns, .. } =
+            statement.how_to_detect_existing_row(schema, step)
+        {
+            uses.push(TableUse {
                 nth: uses.len(),
-                mapped: statement.table.clone(),
-                qualified: table.qualified_name(),
-                privilege: statement.required_privilege(),
-                columns: statement.row.values.keys().cloned().collect(),
-                row: statement.row.clone(),
-            };
-            uses.push(write.clone());
-            if let DuplicateRowCheck::Where { columns, .. } =
-                statement.how_to_detect_existing_row(schema, *step)
-            {
-                uses.push(TableUse {
-                    nth: uses.len(),
-                    privilege: "SELECT",
-                    columns,
-                    ..write
-                });
-            }
+                privilege: "SELECT",
+                columns,
+                ..write
+            });
         }
     }
     uses

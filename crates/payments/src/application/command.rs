@@ -20,7 +20,7 @@ pub struct ExternalResumeCommand {
     pub timeout: Seconds,
 }
 
-/// What is run once a decision to mark a payment as paid, or to retry it, is stored.
+/// What is run once a decision is stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum ResumeCommand {
@@ -261,6 +261,7 @@ mod tests {
         command.fill_placeholders(PlaceholderValues {
             detail: &detail,
             charge: None,
+            outcome: &crate::payment::PaymentStatus::Succeeded,
         })
     }
 

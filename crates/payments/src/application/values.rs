@@ -1,6 +1,7 @@
 //! Fills in the placeholders of a template with the ids of an operation and its charge.
 
 use crate::evidence::ObservedCharge;
+use crate::payment::PaymentStatus;
 use crate::record::RecordDetail;
 use crate::terms::{Placeholder, Template, TemplatePart};
 
@@ -10,6 +11,8 @@ pub(super) struct PlaceholderValues<'a> {
     pub detail: &'a RecordDetail,
     /// A retry has no charge.
     pub charge: Option<&'a ObservedCharge>,
+    /// The status that the payment is to get.
+    pub outcome: &'a PaymentStatus,
 }
 
 impl PlaceholderValues<'_> {
@@ -40,6 +43,7 @@ impl PlaceholderValues<'_> {
             Placeholder::Currency => money?.currency.code().to_owned(),
             Placeholder::Scope => record.id.scope.to_string(),
             Placeholder::Key => record.id.key.to_string(),
+            Placeholder::EndsOrder => self.detail.ends_order(self.outcome).to_string(),
             Placeholder::Column(column) => facts.columns.get(column)?.clone()?,
         };
         Some(value).filter(|value| !value.is_empty())

@@ -51,6 +51,12 @@ pub struct StepValues {
     pub record_status: Option<String>,
     pub order_status: Option<String>,
     pub inserts: Vec<InsertedRow>,
+    /// The team's own SQL, as it is written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sql: Option<String>,
+    /// Whether that SQL has `{ends_order}`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sql_asks_about_order: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

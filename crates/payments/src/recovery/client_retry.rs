@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::record::RecordDetail;
 use crate::recovery::RecoveryStep;
-use crate::terms::{IdempotencyRecordWriteOnResume, IdempotencyRecords, ResumeExecutor};
+use crate::terms::{IdempotencyRecordWriteOnResume, IdempotencyRecords};
 use crate::time::Instant;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -45,23 +45,19 @@ impl ClientRetry {
     /// changes nothing, or if the service's own retry decides that.
     pub fn after(step: &RecoveryStep, detail: &RecordDetail, now: Instant) -> Option<Self> {
         let mapping = &detail.mapping;
-        let executor = if step.marks_paid() {
-            mapping.adopt
+        let writes = if step.marks_paid() {
+            mapping.adopt.row_writes()
         } else if step.ends_payment() {
-            mapping.fail
+            mapping.fail.row_writes()
         } else if *step == RecoveryStep::LetRetry && mapping.uncharged.retry_command.is_none() {
-            ResumeExecutor::Service
+            None
         } else {
             return None;
         };
-        Some(match executor {
-            ResumeExecutor::Function(writes)
-                if writes.record != IdempotencyRecordWriteOnResume::None =>
-            {
-                Self::StoredResponse
-            }
-            ResumeExecutor::Function(_) | ResumeExecutor::Service => Self::at(detail, now),
-        })
+        if writes.is_some_and(|writes| writes.record != IdempotencyRecordWriteOnResume::None) {
+            return Some(Self::StoredResponse);
+        }
+        Some(Self::at(detail, now))
     }
 
     /// A phrase that follows "the client's retry".

@@ -5,7 +5,7 @@ use super::facts::{Facts, failed_calibration};
 use super::found::Found;
 use crate::evidence::{AbsenceCertainty, ChargeStatusClass, LookupOutcome, ObservedCharge};
 use crate::refusal::StepRefusal;
-use crate::terms::{PaymentRowWriteOnResume, ResumeExecutor};
+use crate::terms::PaymentRowWriteOnResume;
 use crate::time::Instant;
 
 impl Found<'_> {
@@ -129,13 +129,9 @@ impl Facts<'_> {
         if let Some(refusal) = self.unlinked_payment_row(declined) {
             return Some(refusal);
         }
-        match mapping.fail {
-            ResumeExecutor::Function(writes)
-                if writes.payment == PaymentRowWriteOnResume::InsertWithOrder =>
-            {
-                self.unknown_order(declined)
-            }
-            ResumeExecutor::Function(_) | ResumeExecutor::Service => None,
+        if mapping.fail.row_writes()?.payment != PaymentRowWriteOnResume::InsertWithOrder {
+            return None;
         }
+        self.unknown_order(declined)
     }
 }

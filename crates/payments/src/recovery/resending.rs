@@ -24,7 +24,7 @@ fn refuse(why: impl Into<String>, way_out: impl Into<String>) -> RecoveryStep {
 }
 
 impl Facts<'_> {
-    /// Refuses every change for a charge without a row, except having the handler record it. There is no row to change.
+    /// Refuses every change for a charge without a row, except having the team's own code record it. There is no row to change.
     pub(super) fn change_without_row(&self, step: &RecoveryStep) -> Option<StepRefusal> {
         let detail = self.detail;
         if !detail.rows.is_rowless_charge
@@ -32,13 +32,14 @@ impl Facts<'_> {
         {
             return None;
         }
-        if step.marks_paid() && detail.mapping.resend_endpoint().is_none() {
+        let resends = detail.mapping.resend_endpoint().is_some();
+        if step.marks_paid() && !resends && !detail.mapping.records_rowless_charges {
             return Some(StepRefusal::new(
-                "No row stores this charge, and [finish] has no `resend` with which your handler could insert one.",
+                "No row stores this charge, and [finish] has no `resend`, `sql` or `command` that could insert one.",
                 BY_HAND,
             ));
         }
-        if step.marks_paid() && detail.resends_to().is_none() {
+        if step.marks_paid() && resends && detail.resends_to().is_none() {
             return Some(StepRefusal::new(
                 "No row stores this charge, and your application ignores the events of such a charge.",
                 BY_HAND,
@@ -52,7 +53,7 @@ impl Facts<'_> {
                     ..
                 }
         ) {
-            return None;
+            return self.rowless_charge_of_other_row(step.charge()?);
         }
         let ticket = CommandLine::triage(detail.record.id.key.as_str()).with_lookup();
         Some(StepRefusal::new(
@@ -115,10 +116,13 @@ impl Facts<'_> {
                 BY_HAND,
             ));
         }
-        if self.detail.rows.is_rowless_charge
-            && let Some(refusal) = self.refuse_rowless_charge(charge, found)
-        {
-            return Some(refusal);
+        if self.detail.rows.is_rowless_charge && !found.is_undelivered() {
+            return Some(refuse(
+                format!(
+                    "Stripe shows no failed delivery for {name}, and no row stores it. It may be another application's charge."
+                ),
+                BY_HAND,
+            ));
         }
         self.prevent_second_delivery(found)
     }
@@ -128,11 +132,7 @@ impl Facts<'_> {
         RecoveryStep::Wait { why, look_again }
     }
 
-    fn refuse_rowless_charge(
-        &self,
-        charge: &ObservedCharge,
-        found: &ChargeEvents,
-    ) -> Option<RecoveryStep> {
+    fn rowless_charge_of_other_row(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
         let name = &charge.provider_ref;
         let is_paid_once = self.detail.mapping.orders == OrderPaymentModel::PaidOnce;
         let has_open_row = self
@@ -141,7 +141,7 @@ impl Facts<'_> {
             .iter()
             .any(|row| !row.status.is_final() && row.provider_ref.is_none());
         if !charge.details.stored_by.is_empty() || (is_paid_once && has_open_row) {
-            return Some(refuse(
+            return Some(StepRefusal::new(
                 format!("{name} has or may have a payment row."),
                 format!(
                     "Resume that payment instead. {} shows it.",
@@ -150,17 +150,9 @@ impl Facts<'_> {
             ));
         }
         if is_paid_once && self.detail.rows.step_facts.is_order_paid == Some(true) {
-            return Some(refuse(
+            return Some(StepRefusal::new(
                 format!("The order of {name} is paid already."),
                 "Find out what paid it, and refund the charge if it is a second one.",
-            ));
-        }
-        if !found.is_undelivered() {
-            return Some(refuse(
-                format!(
-                    "Stripe shows no failed delivery for {name}, and no row stores it. It may be another application's charge."
-                ),
-                BY_HAND,
             ));
         }
         None

@@ -15,7 +15,7 @@ use crate::record::{OrderStatusCategory, RecordDetail};
 use crate::refusal::StepRefusal;
 use crate::terms::{
     ColumnWriteOnResume, IdempotencyRecordWriteOnResume, OrderPaymentModel,
-    PaymentRowWriteOnResume, ResumeExecutor,
+    PaymentRowWriteOnResume, ResumeExecutor, SecondDelivery,
 };
 
 impl Facts<'_> {
@@ -46,12 +46,12 @@ impl Facts<'_> {
             }
             // A service that finishes the payment itself also finds its own record.
             if !is_correction
-                && mapping.adopt != ResumeExecutor::Service
+                && mapping.adopt.row_writes().is_some()
                 && let Some(refusal) = self.record_left_open()
             {
                 return Some(refusal);
             }
-            return self.incomplete_writes(mapping.adopt, "adopt");
+            return self.incomplete_writes(&PaymentStatus::Succeeded, "adopt");
         }
         if let Some(refusal) = self.other_final_status(&PaymentStatus::Failed) {
             return Some(refusal);
@@ -59,7 +59,7 @@ impl Facts<'_> {
         if !is_correction && let Some(refusal) = self.record_left_open() {
             return Some(refusal);
         }
-        self.incomplete_writes(mapping.fail, "fail")
+        self.incomplete_writes(&PaymentStatus::Failed, "fail")
     }
 
     /// A final payment is never changed, and its record can be finished only with the same result.
@@ -92,7 +92,7 @@ impl Facts<'_> {
             rows,
             ..
         } = self.detail;
-        if rows.lacks_order && mapping.adopt != ResumeExecutor::Service {
+        if rows.lacks_order && mapping.adopt.row_writes().is_some() {
             return Some(StepRefusal::new(
                 format!(
                     "{} charged {}, but the payment has no order, and paid payments have one. Once it is marked as paid, your \
@@ -107,12 +107,9 @@ impl Facts<'_> {
         let (status, standing) = (order.status_label(), order.standing);
         let charged = format!("{} charged {}", charge.provider_ref, charge.money());
         // It is `None` if the service finishes the payment, or if the order's status does not follow its payment.
-        let write = match mapping.adopt {
-            ResumeExecutor::Function(writes) if order.must_be_paid || order.version.is_some() => {
-                Some(writes.order)
-            }
-            ResumeExecutor::Function(_) | ResumeExecutor::Service => None,
-        };
+        let follows_payment = order.must_be_paid || order.version.is_some();
+        let write =
+            (mapping.adopt.row_writes().filter(|_| follows_payment)).map(|writes| writes.order);
         let is_given_up = if write.is_some() {
             matches!(
                 standing,
@@ -152,12 +149,16 @@ impl Facts<'_> {
         None
     }
 
-    /// `section` names the part of `[finish]` that `executor` comes from.
-    fn incomplete_writes(&self, executor: ResumeExecutor, section: &str) -> Option<StepRefusal> {
-        let ResumeExecutor::Function(writes) = executor else {
-            return None;
-        };
-        let record = &self.detail.record;
+    /// `section` names the part of `[finish]` for this outcome.
+    fn incomplete_writes(&self, outcome: &PaymentStatus, section: &str) -> Option<StepRefusal> {
+        let (record, mapping) = (&self.detail.record, &self.detail.mapping);
+        let executor = mapping.executor(outcome);
+        if record.payment_status.as_ref() == Some(outcome)
+            && let Some(refusal) = self.second_booking(executor, section)
+        {
+            return Some(refusal);
+        }
+        let writes = executor.row_writes()?;
         if let Some(id) = &record.payment
             && writes.payment == PaymentRowWriteOnResume::Never
         {
@@ -181,5 +182,44 @@ impl Facts<'_> {
             ));
         }
         None
+    }
+
+    /// SQL or a command would book a payment again that has its outcome already, so only rows can finish the rest.
+    fn second_booking(&self, executor: &ResumeExecutor, section: &str) -> Option<StepRefusal> {
+        let RecordDetail {
+            record,
+            mapping,
+            rows,
+            ..
+        } = self.detail;
+        let is_left_open = match executor {
+            ResumeExecutor::Service => false,
+            ResumeExecutor::Command(_) => mapping
+                .application
+                .as_ref()
+                .is_none_or(|own| own.second_delivery == SecondDelivery::MayRepeatWork),
+            ResumeExecutor::Function(writes) => {
+                rows.is_record_open && writes.record == IdempotencyRecordWriteOnResume::None
+            }
+        };
+        if !is_left_open {
+            return None;
+        }
+        let (what, line) = if rows.is_record_open {
+            (
+                "record",
+                "idempotency_keys = { … } with the finished status and response",
+            )
+        } else {
+            ("order", "orders = { … } with the paid status")
+        };
+        Some(StepRefusal::new(
+            format!(
+                "Payment {} is already {}, and only its {what} is open. Your own SQL or command would book it a second time.",
+                record.payment.as_ref()?,
+                record.payment_status.as_ref()?
+            ),
+            format!("Add {line} to [finish.{section}], and run unstuck install --apply."),
+        ))
     }
 }

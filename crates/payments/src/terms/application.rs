@@ -14,7 +14,9 @@ pub struct FinishViaApplicationConfig {
     pub step: Option<Template>,
     /// The instruction that is used instead of `event` and `step` when the payment has no stored provider id.
     pub step_without_ref: Option<Template>,
-    pub command: Option<FinishCommandTemplate>,
+    /// Where recordings up to 0.8.0 keep `command`. Reading one moves it to [`super::MappingTerms::adopt`].
+    #[serde(default, rename = "command", skip_serializing)]
+    pub stored_command: Option<FinishCommandTemplate>,
     /// The id of the webhook endpoint to which Stripe's CLI sends a payment's events again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resend: Option<String>,
@@ -42,22 +44,25 @@ pub enum SecondDelivery {
     ChangesNothing,
 }
 
+impl FinishCommandTemplate {
+    pub fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
+        self.arguments.iter().flat_map(Template::placeholders)
+    }
+
+    pub fn uses(&self, placeholder: &Placeholder) -> bool {
+        self.placeholders().any(|used| used == placeholder)
+    }
+}
+
 impl FinishViaApplicationConfig {
-    /// Returns the payment columns that the templates in `[finish]` refer to with `{payment.COLUMN}`.
-    pub fn referenced_payment_columns(&self) -> impl Iterator<Item = &str> {
-        self.templates().flat_map(Template::referenced_columns)
+    /// Returns the placeholders of the instructions.
+    pub fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
+        let texts = self.step.iter().chain(&self.step_without_ref);
+        texts.flat_map(Template::placeholders)
     }
 
-    /// Whether the `[finish]` configuration refers to a webhook event, which the provider then has to be asked for.
-    pub fn needs_webhook_event(&self) -> bool {
-        let event = TemplatePart::Value(Placeholder::Event);
-        self.resend.is_some()
-            || self.event.is_some()
-            || self.templates().any(|text| text.0.contains(&event))
-    }
-
-    /// Returns a text that changes whenever this `[finish]` configuration does. It goes into a plan's hash.
-    pub fn fingerprint_text(&self) -> String {
+    /// Returns a text that changes whenever this `[finish]` configuration or its `command` does. It goes into a plan's hash.
+    pub fn fingerprint_text(&self, command: Option<&FinishCommandTemplate>) -> String {
         let text = |template: &Template| {
             let parts = template.0.iter().map(|part| match part {
                 TemplatePart::Text(text) => join_length_prefixed(["text", text]),
@@ -65,7 +70,7 @@ impl FinishViaApplicationConfig {
             });
             join_length_prefixed(parts)
         };
-        let command = self.command.iter().flat_map(|command| {
+        let command = command.iter().flat_map(|command| {
             let head = [command.program.clone(), command.timeout.0.to_string()];
             head.into_iter().chain(command.arguments.iter().map(text))
         });
@@ -80,11 +85,5 @@ impl FinishViaApplicationConfig {
             parts.push(format!("resend {endpoint} {is_idempotent}"));
         }
         join_length_prefixed(parts)
-    }
-
-    fn templates(&self) -> impl Iterator<Item = &Template> {
-        let arguments = self.command.iter().flat_map(|command| &command.arguments);
-        let texts = self.step.iter().chain(&self.step_without_ref);
-        texts.chain(arguments)
     }
 }

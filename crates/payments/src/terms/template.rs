@@ -28,6 +28,8 @@ pub enum Placeholder {
     Currency,
     Scope,
     Key,
+    /// `true` if the order waits for this payment alone, and otherwise `false`.
+    EndsOrder,
     /// The placeholder stands for the value of this column in the payment's row.
     Column(String),
 }
@@ -43,6 +45,7 @@ const PLACEHOLDERS_BY_NAME: &[(&str, Placeholder)] = &[
     ("currency", Placeholder::Currency),
     ("scope", Placeholder::Scope),
     ("key", Placeholder::Key),
+    ("ends_order", Placeholder::EndsOrder),
 ];
 
 const COLUMN_PLACEHOLDER_PREFIX: &str = "payment.";
@@ -54,6 +57,23 @@ pub struct UnknownPlaceholder(String);
 fn placeholder_names() -> String {
     let names: Vec<&str> = PLACEHOLDERS_BY_NAME.iter().map(|(name, _)| *name).collect();
     names.join(", ")
+}
+
+impl Placeholder {
+    pub fn column(&self) -> Option<&str> {
+        let Self::Column(column) = self else {
+            return None;
+        };
+        Some(column)
+    }
+
+    /// Whether it has a value only if the operation has a record or a payment.
+    pub fn needs_row(&self) -> bool {
+        matches!(
+            self,
+            Self::Payment | Self::Scope | Self::Key | Self::Column(_)
+        )
+    }
 }
 
 impl FromStr for Placeholder {
@@ -93,10 +113,10 @@ impl Template {
         }
     }
 
-    pub fn referenced_columns(&self) -> impl Iterator<Item = &str> {
+    pub fn placeholders(&self) -> impl Iterator<Item = &Placeholder> {
         self.0.iter().filter_map(|part| match part {
-            TemplatePart::Value(Placeholder::Column(column)) => Some(column.as_str()),
-            TemplatePart::Value(_) | TemplatePart::Text(_) => None,
+            TemplatePart::Value(placeholder) => Some(placeholder),
+            TemplatePart::Text(_) => None,
         })
     }
 }

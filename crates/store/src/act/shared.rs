@@ -59,12 +59,15 @@ pub(super) async fn resume_together(
     answers
 }
 
-/// Whether a write may lock further rows, as a trigger that lowers a stock does. A shared transaction would collect
+/// Whether a write may lock further rows, as a team's SQL or a trigger that lowers a stock does. A shared transaction would collect
 /// those of many payments in an order that the service never uses, and so deadlock with its live payments.
 ///
 /// The answer is not kept, because a migration can add a trigger at any time.
 async fn may_take_further_locks(store: &PgStore) -> Result<bool, StoreError> {
     let bound = store.get_or_inspect_database().await?;
+    if bound.schema.has_own_sql() {
+        return Ok(true);
+    }
     let statements = SqlParameter::json(&table_uses(&bound.schema));
     let request = StatementRequest::catalogue_query(FURTHER_LOCKS_SQL, &[statements]);
     let reading = store.fetch_alone(store.options.read_within, "looking for triggers", request);

@@ -7,7 +7,7 @@ use monitor::store_error::StoreError;
 
 /// The version of schema `unstuck` that this program installs. One that changed a table has a migration in
 /// `queries/install/migrations`.
-pub const CURRENT_SCHEMA_VERSION: i32 = 9;
+pub const CURRENT_SCHEMA_VERSION: i32 = 10;
 
 /// The SQL that detects an installation of schema `unstuck` from the system catalogue, because a database user may have
 /// no privilege in that schema. Versions 1 and 2 of the schema stored no version number.

@@ -28,8 +28,9 @@ use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
 use payments::record::{ApplicationInstructionValues, RecordDetail, RowFacts};
 use payments::terms::{
-    BookedIn, ColumnWriteOnResume, IdempotencyRecordWriteOnResume, MappingTerms, OperatorHoldKind,
-    PaymentRowInsertTiming, PaymentRowWriteOnResume, ResumeExecutor, RowWritesOnResume,
+    BookedIn, ColumnWriteOnResume, FinishCommandTemplate, IdempotencyRecordWriteOnResume,
+    MappingTerms, OperatorHoldKind, PaymentRowInsertTiming, PaymentRowWriteOnResume,
+    ResumeExecutor, RowWritesOnResume,
 };
 
 pub use related::RecordUse;
@@ -110,7 +111,7 @@ impl IdempotencyRecordRow {
             raises_attempt: effects.attempt_on.is_some_and(is_written),
             payment: PaymentRowWriteOnResume::Update,
             record: if has_record {
-                effects.record
+                effects.record_with_sql()
             } else {
                 IdempotencyRecordWriteOnResume::None
             },
@@ -153,10 +154,12 @@ impl IdempotencyRecordRow {
         RowWritesOnResume {
             raises_attempt: effects.attempt_on.is_some_and(is_written),
             payment,
-            record: if self.has_open_record {
+            record: if !self.has_open_record {
+                IdempotencyRecordWriteOnResume::None
+            } else if payment == PaymentRowWriteOnResume::Kept {
                 effects.record
             } else {
-                IdempotencyRecordWriteOnResume::None
+                effects.record_with_sql()
             },
             order: effects.order,
             expiry: effects.expiry,
@@ -165,6 +168,21 @@ impl IdempotencyRecordRow {
             } else {
                 ColumnWriteOnResume::None
             },
+        }
+    }
+
+    /// Rows beside a command are for a payment that has this outcome already. `service_writes` chooses in the same way.
+    fn executor(
+        &self,
+        outcome: &PaymentStatus,
+        rows: Option<RowWritesOnResume>,
+        command: Option<&FinishCommandTemplate>,
+    ) -> ResumeExecutor {
+        let is_booked = self.detail.record.payment_status.as_ref() == Some(outcome);
+        match (rows, command) {
+            (Some(rows), _) if is_booked || command.is_none() => ResumeExecutor::Function(rows),
+            (_, Some(command)) => ResumeExecutor::Command(command.clone()),
+            (_, None) => ResumeExecutor::Service,
         }
     }
 
@@ -189,8 +207,8 @@ impl IdempotencyRecordRow {
             .fail
             .map(|effects| self.rows_written_by_recovery_step(effects));
         let mapping = MappingTerms {
-            adopt: adopt.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
-            fail: fail.map_or(ResumeExecutor::Service, ResumeExecutor::Function),
+            adopt: self.executor(&PaymentStatus::Succeeded, adopt, profile.command.as_ref()),
+            fail: self.executor(&PaymentStatus::Failed, fail, profile.fail_command.as_ref()),
             unattended: profile.unattended.clone(),
             direct_writes: profile.direct_writes.clone(),
             hold: if terms.hold.is_some_and(has_row) {
@@ -215,6 +233,7 @@ impl IdempotencyRecordRow {
             uncharged: profile.uncharged.clone(),
             application: profile.application.clone().map(Box::new),
             version: profile.version.clone(),
+            records_rowless_charges: profile.records_rowless_charges,
         };
         RecordDetail {
             mapping,

@@ -45,6 +45,7 @@ const INSTALLED_ROLE_NAMES: &[&str] = &[
     "operator",
     "approver",
     "recoverer",
+    "sql",
 ];
 
 /// The longest `last_send_after` that the table of limits accepts.
@@ -156,10 +157,12 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
         } else {
             &[]
         }),
+        fixed(&["own_reset"]).replace("{has sql}", &schema.has_own_sql().to_string()),
         generated.grant_privileges_sql(),
         generated.create_functions_sql(),
         fixed(&[
             "writing",
+            "own_guard",
             "corrections",
             "holds",
             "uncharged",
@@ -173,8 +176,9 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
             "migrations/3_rows",
             "version_stamp",
             "default_privileges",
-            "rights",
         ]),
+        schema.own_role_sql().unwrap_or_default(),
+        fixed(&["rights"]),
         fixed(if schema.writes_on_citus() {
             &["citus_commit"]
         } else {

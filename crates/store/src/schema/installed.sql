@@ -20,7 +20,7 @@ default_readers AS (
   SELECT d.defaclrole AS owner, a.grantee, a.privilege_type
   FROM pg_default_acl d, ours, LATERAL aclexplode(d.defaclacl) a
   WHERE d.defaclnamespace IN (0, ours.oid) AND (d.defaclobjtype::text, a.privilege_type) IN (('r', 'SELECT'), ('n', 'USAGE'))
-    AND a.grantee <> 0 AND pg_get_userbyid(a.grantee) !~ '^unstuck_(definer|books|reader|operator|approver|recoverer)'
+    AND a.grantee <> 0 AND pg_get_userbyid(a.grantee) !~ '^unstuck_(definer|books|reader|operator|approver|recoverer|sql)'
 ),
 rights AS (
   -- Of the schema, of its tables, and of everything else that the roles behind the functions may change.
@@ -72,7 +72,9 @@ found AS (
   SELECT 'function ' || f.proname || '(' || coalesce((SELECT string_agg(t.typname, ', ' ORDER BY a.nth)
       FROM unnest(f.proargtypes::oid[]) WITH ORDINALITY AS a(id, nth) JOIN pg_type t ON t.oid = a.id), '') || ')' AS what,
     concat_ws('|', CASE WHEN f.prosrc = $1::jsonb ->> f.proname::text THEN 'made from the mapping' ELSE f.prosrc END,
-      l.lanname, f.prosecdef, f.provolatile, f.proconfig::text, (SELECT r.rolname FROM pg_roles r WHERE r.oid = f.proowner), (
+      l.lanname, f.prosecdef, f.provolatile,
+      -- The search path of a team's SQL has that team's schemas.
+      CASE WHEN starts_with(f.proname, 'team_') THEN regexp_replace(f.proconfig::text, 'search_path=.*pg_temp', 'search_path') ELSE f.proconfig::text END, (SELECT r.rolname FROM pg_roles r WHERE r.oid = f.proowner), (
       SELECT string_agg(coalesce(g.rolname, 'everybody') || ' ' || a.privilege_type, ',' ORDER BY g.rolname COLLATE "C")
       FROM aclexplode(coalesce(f.proacl, acldefault('f', f.proowner))) a LEFT JOIN pg_roles g ON g.oid = a.grantee WHERE a.grantee NOT IN (f.proowner, ours.nspowner))) AS how
   FROM pg_proc f JOIN ours ON ours.oid = f.pronamespace JOIN pg_language l ON l.oid = f.prolang
@@ -90,6 +92,11 @@ found AS (
     CASE WHEN replace(coalesce(g.how, ''), 'unstuck_books' || roles.suffix, 'unstuck_books') = $2::text THEN 'made from the mapping' ELSE coalesce(g.how, '') END
   FROM roles LEFT JOIN granted g ON g.what LIKE 'the service%'
   UNION ALL
+  SELECT 'the right of unstuck_sql to ' || v.may || ' ' || c.oid::regclass::text, ''
+  FROM roles, pg_class c, (VALUES ('DELETE'), ('TRUNCATE')) AS v (may)
+  WHERE c.relkind IN ('r', 'p', 'v', 'f') AND c.relpersistence <> 't' AND has_table_privilege(to_regrole('unstuck_sql' || roles.suffix)::oid, c.oid, v.may)
+    AND EXISTS (SELECT 1 FROM pg_proc f JOIN ours ON ours.oid = f.pronamespace WHERE f.proname = 'team_statement')
+  UNION ALL
   SELECT 'trigger ' || g.tgname || ' on ' || t.relname, concat_ws('|', f.proname, g.tgtype, g.tgenabled, g.tgqual IS NULL)
   FROM pg_trigger g JOIN things t ON t.oid = g.tgrelid JOIN pg_proc f ON f.oid = g.tgfoid
   WHERE NOT g.tgisinternal AND (g.tgname = 'only_grows' OR g.tgtype & 1 = 1 AND g.tgtype & 66 <> 0)
@@ -101,5 +108,5 @@ found AS (
     AND (n.name = 'act_window_s' AND n.value = '120' AND NOT EXISTS (SELECT 1 FROM set_last s WHERE s.name = n.name)) IS NOT TRUE
 )
 SELECT f.what, left(encode(sha256(convert_to(CASE roles.suffix WHEN '' THEN f.how
-    ELSE regexp_replace(f.how, '(unstuck_(definer|books|reader|operator|approver|recoverer))' || roles.suffix, '\1', 'g') END, 'UTF8')), 'hex'), 16) AS hash
+    ELSE regexp_replace(f.how, '(unstuck_(definer|books|reader|operator|approver|recoverer|sql))' || roles.suffix, '\1', 'g') END, 'UTF8')), 'hex'), 16) AS hash
 FROM found f, roles ORDER BY f.what COLLATE "C"

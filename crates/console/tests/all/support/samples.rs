@@ -652,6 +652,7 @@ pub fn facts() -> DatabaseServerInfo {
         unattended: payments::terms::UnattendedSteps::default(),
         allows_corrections: false,
         resend_endpoint: None,
+        has_code_for_rowless_charges: false,
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

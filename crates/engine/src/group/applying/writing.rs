@@ -2,10 +2,13 @@
 
 use guard::plan::{Armed, planned_external_command};
 use guard::saved_plan::{PlanStepResult, PlanStepStatus, SMALL_PLAN_MAX_STEPS};
+use payments::next_step::NextStep;
+use payments::resume::ResumeKind;
 use store::MAX_SHARED_RESUMES;
 
 use super::{ApplyPlanJob, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND};
-use crate::act::executor::FinalProviderCheck;
+use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::session::RecordProcessingError;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
 use crate::lookup::mode::LookupMode;
 
@@ -88,6 +91,9 @@ impl<'a> ApplyPlanJob<'a> {
             self.wait_for_service(&mut [&mut *slot], WAIT_AFTER_COMMAND, 0)
                 .await;
         }
+        if has_command && step.kind() != NextStep::Resume(ResumeKind::Adopt) {
+            Box::pin(self.check_no_new_charge(slot)).await;
+        }
         let Some(result) = &mut slot.result else {
             return;
         };
@@ -109,6 +115,29 @@ impl<'a> ApplyPlanJob<'a> {
             self.halt(UNEXPECTED_RESULT_STOP_MESSAGE);
         } else if result.status != PlanStepStatus::Skipped {
             self.verified.insert(step.kind());
+        }
+    }
+
+    /// `fail_command` runs outside the locks, so the provider is asked once more whether the customer has paid meanwhile.
+    async fn check_no_new_charge(&self, slot: &mut PlanStepWithResult<'a>) {
+        if slot.status() != Some(PlanStepStatus::Done) {
+            return;
+        }
+        let looked_up = async {
+            let record = self.session.read_record(&slot.step.id).await?;
+            let (_, lookup) = self
+                .session
+                .look_up_single_record(&record, LookupStorage::Database)
+                .await?;
+            Ok::<_, RecordProcessingError>(PlanStepResult::against_failure(&record, &lookup))
+        };
+        let doubt = Box::pin(looked_up)
+            .await
+            .unwrap_or_else(|why| Some(PlanStepResult::unchecked_failure(&why.to_string())));
+        if let Some(mut result) = doubt {
+            self.log_unexpected_step_result(slot.step, &mut result, None)
+                .await;
+            slot.result = Some(result);
         }
     }
 }

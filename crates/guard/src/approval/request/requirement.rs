@@ -170,7 +170,9 @@ fn doubt_about_application_step(
     record: &RecordWithHistory,
 ) -> Option<String> {
     let (terms, rows) = (&record.detail.mapping, &record.detail.rows);
-    if terms.application.is_none() || !matches!(change, GuardedChange::Adopt { .. }) {
+    if !matches!(change, GuardedChange::Adopt { .. })
+        || (terms.application.is_none() && !rows.is_rowless_charge)
+    {
         return None;
     }
     if let Some(decision) = rows.sent_by_decision.or(rows.fruitless_decision) {
@@ -200,10 +202,9 @@ fn doubt_about_application_step(
 /// Whether the handler may still get this charge's event after a row write or a command, and nobody has declared that harmless.
 fn awaits_first_delivery(charge: &ObservedCharge, record: &RecordWithHistory) -> bool {
     let terms = &record.detail.mapping;
-    let application = terms.application.as_ref();
-    let runs_command = application.is_some_and(|application| application.command.is_some());
-    let finishes_payment = runs_command || terms.adopt != ResumeExecutor::Service;
-    if !finishes_payment || terms.second_delivery() == SecondDelivery::ChangesNothing {
+    if terms.adopt == ResumeExecutor::Service
+        || terms.second_delivery() == SecondDelivery::ChangesNothing
+    {
         return false;
     }
     let events = charge.details.event.as_ref();
