@@ -129,7 +129,7 @@ BEGIN
   outcome := 'refused';
   IF t.payment_id IS DISTINCT FROM o -> 'expect' ->> 'payment_id' THEN
     why := 'The payment in the plan does not have this idempotency key. Escalate it.';
-  ELSIF t.payment_id IS NULL AND NOT t.payment_last AND p_wanted NOT IN ('failed', 'fail') THEN
+  ELSIF t.payment_id IS NULL AND NOT t.payment_last AND p_wanted NOT IN ('failed', 'fail', 'not charged', 'not_charged') THEN
     why := 'This record has no payment row, although the service writes that row first. Escalate it.';
   ELSIF t.payment_id IS NULL AND t.has_orders AND t.order_id IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
     why := 'Neither the record nor the plan names the order, so a second payment for the order cannot be ruled out. Enter the order.';

@@ -383,6 +383,21 @@ BEGIN
 END
 $body$;
 
+-- Tells the functions that read an operation which payment its plan names, until the transaction ends. They take it for the
+-- operation's only if neither it nor the record has a link of its own, and the step then checks that the charge ties them.
+CREATE OR REPLACE FUNCTION unstuck.name_payment(o jsonb) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+DECLARE
+  named text := o -> 'expect' ->> 'payment_id';
+BEGIN
+  IF o ->> 'request' IS NOT NULL THEN
+    SELECT r.payment_id INTO named FROM unstuck.approval_request r WHERE r.id = unstuck.number(o ->> 'request');
+  END IF;
+  PERFORM pg_catalog.set_config('unstuck.payment', coalesce(named, ''), true);
+END
+$body$;
+
 -- The wrapper of every action. It locks the rows and then the audit log, checks the call against
 -- its intent, runs `step`, and logs and returns the result. A change that cannot be made leaves
 -- only its refusal behind. `p_holders` is what `service_holders` has returned in this transaction. It
@@ -399,6 +414,7 @@ DECLARE
   broken  text;
 BEGIN
   BEGIN
+    PERFORM unstuck.name_payment(o);
     -- A note never waits for a lock on the record.
     IF p_action NOT IN ('note', 'hand_over', 'dispute') THEN
       PERFORM unstuck.service_lock_rows(o ->> 'scope', o ->> 'key', o -> 'expect' ->> 'order_id');

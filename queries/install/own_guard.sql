@@ -171,7 +171,7 @@ BEGIN
       THEN 'the payment would have another amount or currency'
     WHEN t.payment_id IS NOT NULL AND t.order_id IS NOT NULL AND after.order_id IS DISTINCT FROM t.order_id
       THEN 'the payment would belong to another order'
-    WHEN p_step = 'adopt' AND t.record_state = 'open' AND (NOT is_ok OR stored ->> 'record_status' <> 'done')
+    WHEN p_step = 'adopt' AND t.record_state = 'open' AND after.record_state = 'done' AND (NOT is_ok OR stored ->> 'record_status' <> 'done')
       THEN 'the record would replay a failure'
     WHEN p_step = 'fail' AND is_ok AND after.payment_id IS NULL
       THEN 'the record would replay a success'

@@ -11,7 +11,12 @@
 DO $role$
 BEGIN
   IF pg_catalog.to_regrole('unstuck_sql') IS NULL THEN
-    CREATE ROLE unstuck_sql NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION;
+    -- Roles belong to the whole cluster, so another database may create it at the same time.
+    BEGIN
+      CREATE ROLE unstuck_sql NOLOGIN NOSUPERUSER NOCREATEDB NOCREATEROLE NOREPLICATION;
+    EXCEPTION WHEN duplicate_object OR unique_violation THEN
+      NULL;
+    END;
   END IF;
   IF EXISTS (
     SELECT 1 FROM pg_catalog.pg_roles r

@@ -50,6 +50,7 @@ BEGIN
     SELECT c.nth - 1 FROM pg_catalog.jsonb_array_elements(calls) WITH ORDINALITY AS c(one, nth) ORDER BY c.one ->> 'scope', c.one ->> 'key', c.nth
   LOOP
     BEGIN
+      PERFORM unstuck.name_payment(calls -> place);
       PERFORM unstuck.service_lock_at_once(calls -> place ->> 'scope', calls -> place ->> 'key', calls -> place -> 'expect' ->> 'order_id');
       refs := refs || unstuck.observed_refs(calls -> place);
       locked := locked || place;

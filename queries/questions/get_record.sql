@@ -1,6 +1,6 @@
 -- One operation in full: its record, its payment and the other payments of its order.
 -- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none;
--- $4 text: the payment that the provider's charge names, for a key with several payment rows;
+-- $4 text: the payment that the provider's charge names, for a key with several payment rows or with none that is linked;
 -- $5 text: for a charge without a row, a JSON object with its `provider` and the `charge`.
 -- last_attempt_at is the last time a charge may have been sent: the latest charge call, or the
 -- latest lease taken by anybody but an operator.
@@ -19,6 +19,20 @@ seen AS (
 ),
 {rowless_charge}
 -- end
+-- if payments.tied
+tie AS MATERIALIZED (
+  SELECT coalesce($4::text, (SELECT d.payment_id FROM decided d)
+  -- if installed
+    , (
+      SELECT r.payment_id FROM unstuck.approval_request r
+      WHERE r.scope = $1::text AND r.key = $2::text AND r.expires_at > now()
+        AND NOT EXISTS (SELECT 1 FROM unstuck.approval_decision a WHERE a.request = r.id AND a.verdict <> 'approved')
+      ORDER BY r.id DESC
+      LIMIT 1)
+  -- end
+  ) AS payment_id
+),
+-- end
 shown_payment AS (
   SELECT p.* FROM (
     SELECT o.* FROM own_payments o
@@ -27,6 +41,12 @@ shown_payment AS (
     SELECT i.* FROM payments i
     WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND {payments i in own tenant}
       AND NOT EXISTS (SELECT 1 FROM own_payments o)
+-- end
+-- if payments.tied
+    UNION ALL
+    SELECT u.* FROM payments u
+    WHERE u.id_raw = {(SELECT t.payment_id FROM tie t) as payments.id} AND
+    {unlinked_payment}
 -- end
   ) p
   ORDER BY (p.id = $4::text AND p.is_unfinished) IS NOT TRUE,
@@ -143,6 +163,9 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
     'tenant', (SELECT x.tenant FROM own_tenant x),
     'is_record_done', l.is_record_done,
     'is_record_open', l.has_open_record,
+-- if payments.tied
+    'is_payment_only_tied', l.own_payment IS NOT NULL AND NOT EXISTS (SELECT 1 FROM own_payments),
+-- end
 -- if payments.finished_here, payments.order_id
     'lacks_order', CASE WHEN i.own_payment IS NOT NULL AND i.order_id IS NULL THEN
       {paid_have_orders}
@@ -155,6 +178,16 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
       WHERE k.is_open AND k.created_at_raw >= {(l.created_at - interval '1 minute') as idempotency_keys.created_at}
         AND k.created_at_raw <= {(l.created_at + interval '5 seconds') as idempotency_keys.created_at}
         AND NOT EXISTS (SELECT 1 FROM payments p WHERE {payments p of k.scope, k.key})) END,
+-- end
+-- if payments, idempotency_keys, not payments.record_key, not distributed
+    -- A payment that was finished before the record began is not its own, and neither is one that another record accounts for.
+    'possible_payment', CASE WHEN l.has_open_record AND l.own_payment IS NULL THEN (
+      SELECT u.id FROM payments u
+      WHERE u.created_at_raw >= {(l.created_at - interval '1 day') as payments.created_at}
+        AND u.created_at_raw <= {(l.created_at + interval '1 hour') as payments.created_at}
+        AND u.status <> 'failed' AND greatest(u.created_at, u.changed_at) >= l.created_at - CASE WHEN u.is_unfinished THEN interval '1 minute' ELSE interval '0' END
+        AND NOT EXISTS (SELECT 1 FROM idempotency_keys k WHERE {idempotency_keys k of u.scope, u.key})
+      ORDER BY abs(extract(epoch FROM u.created_at - l.created_at)) LIMIT 1) END,
 -- end
     'purchases', (SELECT k.document FROM purchases k),
 -- if orders.total

@@ -12,7 +12,7 @@ use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
 use values::{TimeRangeStart, parse_audit_log_id, parse_lookup_id, since};
 
-mod reconcile;
+pub(super) mod reconcile;
 pub(super) mod values;
 
 pub use reconcile::ReconcileArgs;

@@ -30,6 +30,10 @@ use store::schema::install::SchemaInstallScript;
 /// The environment variable that holds the database address with the owner's credentials.
 pub const INSTALL_URL_VARIABLE: &str = "UNSTUCK_INSTALL_DATABASE_URL";
 
+/// A clause about the role that runs a team's SQL.
+pub(super) const RIGHTS_OF_SQL: &str =
+    "a role that may SELECT, INSERT and UPDATE in your service's schemas, and may delete nothing";
+
 /// What PostgreSQL says to a user who does not own the tables.
 const LACKING_PRIVILEGE_MESSAGES: [&str; 2] = ["permission denied", "must be owner"];
 
@@ -332,6 +336,11 @@ pub(super) async fn apply(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
         kind.banner_label()
     ));
+    if let Some([schemas, path]) = install::places_of_own_sql(options).await {
+        out.print_line(&format!(
+            "Your SQL runs as unstuck_sql{suffix}, {RIGHTS_OF_SQL}. Those schemas are {schemas}, and its search path is {path}."
+        ));
+    }
     if !suffix.is_empty() {
         out.print_line(&format!(
             "Another database on this server already has unstuck roles, so the role names for \

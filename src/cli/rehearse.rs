@@ -274,6 +274,8 @@ fn add_differences(page: &mut Document, report: &RehearsalReport) {
             count => format!("{subject} differs for {}.", format_payment_count(count)),
         });
         page.add_item("  ", &difference.detail);
-        page.add_item(Text::faint("  fix: "), &difference.fix);
+        if !difference.fix.is_empty() {
+            page.add_item(Text::faint("  fix: "), &difference.fix);
+        }
     }
 }

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use clap::{ArgGroup, Args};
 
 use super::out::{CommandResult, Failure, Out};
+use crate::cli::args::reconcile::parse_text_encoding;
 use crate::cli::connect;
 use approve::ApprovalSelector;
 use config::settings::Settings;
@@ -69,6 +70,9 @@ pub struct ResumeArgs {
     /// where charge is the charge's id, or "none" if the provider confirms that there is none
     #[arg(long, value_name = "FILE")]
     pub stated: Option<PathBuf>,
+    /// The encoding of that file if it is not UTF-8 and has no byte order mark, such as windows-1252
+    #[arg(long, value_name = "NAME", requires = "stated", value_parser = parse_text_encoding)]
+    pub encoding: Option<settlement::options::TextEncoding>,
     /// Carry out a plan that you made on this machine
     #[arg(long, value_name = "PLAN", requires_all = ["reason", "ticket"])]
     pub apply: Option<PlanId>,

@@ -324,3 +324,72 @@ async fn install_works_twice_through_a_pooler_in_transaction_mode() {
         assert_eq!(ran.code, 0, "{ran:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_teams_sql_is_installed_and_guarded_through_a_pooler() {
+    use crate::support::generic_provider::{ChargeRequest, ChargeStatus, Provider};
+    let cluster = cluster::own().await;
+    let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
+    let (user, provider) = (ground.login.name.clone(), Provider::start().await);
+    let quoted = demo::sql::quote_identifier(&user);
+    // The third customer's account is missing from the credit, which has to stop that payment alone.
+    let tables = format!(
+        "ALTER ROLE {quoted} SUPERUSER; CREATE SCHEMA wallet; ALTER ROLE {quoted} SET search_path = wallet; SET search_path = wallet; {}
+         INSERT INTO accounts (owner) SELECT 'c-' || n FROM generate_series(1, 4) n;
+         INSERT INTO payments SELECT n, 'c-' || n, 'k-' || n, 100 * n, 'EUR', 'pending', NULL, now() - interval '1 hour' FROM generate_series(1, 4) n;",
+        include_str!("../../examples/ledger/schema.sql")
+    );
+    ground.run(&tables).await;
+    for n in 1..=4 {
+        let request = ChargeRequest {
+            idempotency_key: format!("k-{n}"),
+            amount: 100 * n,
+            order_id: None,
+        };
+        provider.add(&format!("ch_{n}"), request, ChargeStatus::Succeeded, 60);
+    }
+    let pooler = Pooler::start(&cluster, &user, "transaction");
+    pooler.wait_until_open().await;
+    let address = format!(
+        "postgres://{user}@127.0.0.1:{}/{}",
+        pooler.port,
+        ground.database.name()
+    );
+    let configuration = include_str!("../../examples/ledger/unstuck.toml")
+        .replace("PROVIDER_URL", provider.address())
+        .replace(
+            "WHERE owner = {payment.customer}",
+            "WHERE owner = {payment.customer} AND owner <> 'c-3'",
+        );
+    let place = Place::new()
+        .with("UNSTUCK_INSTALL_DATABASE_URL", &address)
+        .with("UNSTUCK_DATABASE_URL", &address)
+        .with("UNSTUCK_PROVIDER_KEY", "test_1")
+        .file("unstuck.toml", &configuration);
+    let installed = place.run(&[
+        "install",
+        "--apply",
+        "--environment",
+        "staging",
+        "--kind",
+        "staging",
+    ]);
+    assert_eq!(installed.code, 0, "{installed:?}");
+
+    let planned = place.run(&["resume", "--all", "--json"]).json();
+    let plan = planned["plan"]
+        .as_str()
+        .unwrap_or_else(|| panic!("{planned}"));
+    let applied = place.run(&[
+        "resume",
+        "--apply",
+        plan,
+        "--act",
+        "--reason",
+        "The workers were killed",
+        "--ticket",
+        "INC-1",
+    ]);
+    let credits = "SELECT string_agg(cents::text, ' ' ORDER BY owner) FROM wallet.accounts WHERE owner <> 'bank'";
+    assert_eq!(ground.text(credits).await, "100 200 0 400", "{applied:?}");
+}

@@ -44,8 +44,22 @@ const RECOVERY_POINT: Example = Example {
     provider_key: "pay:acme:k-{n}",
 };
 
-pub const EXAMPLES: [Example; 9] = [
+pub const EXAMPLES: [Example; 10] = [
     RECOVERY_POINT,
+    Example {
+        name: "ledger",
+        tables: include_str!("../../examples/ledger/schema.sql"),
+        begin: "
+            INSERT INTO accounts (owner) VALUES ('c-{n}');
+            INSERT INTO payments VALUES ({n}, 'c-{n}', 'k-{n}', {amount}, 'EUR', 'pending', NULL, {at})",
+        finish: "
+            UPDATE payments SET status = 'succeeded', charge_id = 'ch_{n}' WHERE id = {n};
+            INSERT INTO entries (payment_id) VALUES ({n});
+            INSERT INTO lines SELECT lastval(), id, CASE owner WHEN 'bank' THEN -{amount} ELSE {amount} END
+              FROM accounts WHERE owner IN ('bank', 'c-{n}');
+            UPDATE accounts SET cents = {amount} WHERE owner = 'c-{n}'",
+        provider_key: "k-{n}",
+    },
     Example {
         name: "with-attempt",
         ..RECOVERY_POINT

@@ -22,7 +22,7 @@ pub use ask::candidates::OrderCandidate;
 pub use ask::correction::{Change, Correction, STATUS_LISTS};
 
 pub use infer::basis::{Basis, Candidate};
-pub use infer::finish::proposal::{ColumnAnswer, OpenColumn, ProposedResumeWrites};
+pub use infer::finish::proposal::ProposedResumeWrites;
 pub use infer::hidden_rows::HiddenRows;
 pub use infer::orders::{DiscoveredOrderTable, PaidOrderCounts};
 
@@ -39,4 +39,4 @@ pub use sample::catalogue::{CatalogueColumn, Table};
 pub use sample::queries::NEWEST_ROWS;
 pub use sample::read_catalogue::MAX_DETAILED_TABLES;
 pub use sample::reader::QUERY_TIMEOUT;
-pub use write::{commented, environment, presets, provider_section};
+pub use write::{environment, presets, provider_section};

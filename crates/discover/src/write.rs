@@ -1,10 +1,11 @@
 //! The last stage. Adds the mapping to the text of the configuration. Existing text is kept as the user wrote it.
 
 mod assemble;
-pub mod commented;
+mod commented;
 mod correct;
 pub mod environment;
 pub mod finish;
+mod own_sql;
 pub mod presets;
 pub mod provider_section;
 mod response_table;

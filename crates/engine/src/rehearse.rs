@@ -20,7 +20,7 @@ use rehearsal::footprint::{Footprint, FootprintSearch};
 use rehearsal::history::{PaymentHistorySample, RehearsedRecoveryStep, SampledPaymentOperation};
 use rehearsal::look_up::{RehearsalVerdict, RehearsedLookUpResult};
 use rehearsal::report::{RehearsalDifference, RehearsalReport, RehearsalReportBuilder};
-use rehearsal::writes::RecoveryStepRehearsal;
+use rehearsal::writes::{RecoveryStepRehearsal, WrittenBy};
 
 use crate::act::session::OperatorSession;
 use crate::clock;
@@ -213,8 +213,14 @@ impl Rehearsal {
                 .preview_recovery_step_writes(step, &scene.resume_sql_function_inputs())
                 .await?
             {
+                Some(planned) if planned.written_by == WrittenBy::OpaqueCode => {
+                    scene.note_own_code(&planned, &mut tally);
+                }
                 Some(planned) => {
-                    if step == RehearsedRecoveryStep::Adopt && self.history.makes_order_last {
+                    if planned.written_by == WrittenBy::PlainSql {
+                        scene.note_own_code(&planned, &mut tally);
+                    } else if step == RehearsedRecoveryStep::Adopt && self.history.makes_order_last
+                    {
                         tally.add_order_made_last(planned.line);
                     } else {
                         scene.compare_planned_writes(&planned, &mut tally);
@@ -242,7 +248,7 @@ impl Rehearsal {
                 step: Some(RehearsedRecoveryStep::Adopt),
                 ..RehearsalDifference::default()
             };
-            tally.add_difference(0..self.results.len(), difference);
+            tally.add_unacceptable_difference(0..self.results.len(), difference);
         }
         Ok(tally.finish())
     }

@@ -29,7 +29,7 @@ use crate::plan::StepRefusal;
 use crate::plan_line::{PlanLine, planned_correction, planned_statement};
 use crate::record_history::RecordWithHistory;
 use payments::evidence::{Evidence, Statement};
-use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
+use payments::ids::{Operator, OrderId, PaymentId, PlanHash, RecordId, Version};
 use payments::policy::OperatorContext;
 use payments::time::{Instant, Now, age, format_time_of_day};
 
@@ -150,6 +150,9 @@ pub struct SavedPlanStep {
     pub order: Option<OrderId>,
     /// The payment's order id, if the operator supplied it by hand.
     pub named_order: Option<OrderId>,
+    /// The payment that only its charge ties to this record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tied_payment: Option<PaymentId>,
     /// The hash of this step's plan. It covers the row versions, the table mapping, the change and what the provider
     /// reported.
     pub hash: PlanHash,

@@ -70,12 +70,11 @@ impl MappingSection {
     fn into_mapping(self, file: &str, name: &str, at: &Place<'_>) -> Mapping {
         let is_column = |name: &String| {
             let parts = name.rsplit_once('.');
-            parts.is_some_and(|(table, column)| !table.is_empty() && !["", "*"].contains(&column))
+            parts.is_some_and(|(table, column)| !table.is_empty() && !column.is_empty())
         };
         if !self.accepted_differences.iter().all(is_column) {
-            at.key("accepted_differences").report(
-                "must list columns as TABLE.COLUMN. A whole table belongs in `ignored_tables`",
-            );
+            at.key("accepted_differences")
+                .report("must list columns as TABLE.COLUMN, or whole rows as TABLE.*");
         }
         let tables = self.tables.into_iter().map(|(relation, roles)| {
             let at = at.key("tables").key(relation.as_str());

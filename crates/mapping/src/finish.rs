@@ -141,7 +141,7 @@ impl DirectWriteAction {
 
 impl FinishStepWrites {
     /// Whether the team's SQL or command writes the payment, so that the rows need not.
-    pub(crate) fn has_own_code(&self) -> bool {
+    pub fn has_own_code(&self) -> bool {
         self.sql.is_some() || self.command.is_some()
     }
 }

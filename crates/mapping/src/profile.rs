@@ -150,6 +150,7 @@ pub struct WriteCapabilities {
     pub paid_state: PaidState,
     pub payments_name_order: bool,
     pub worker_life: Option<Seconds>,
+    pub creation_margin: Option<Seconds>,
     pub staging_charges: NonProductionChargeModes,
 }
 

@@ -405,12 +405,18 @@ impl<'s> MappedRelation<'s> {
             ),
             Some(_) | None => lease_until,
         };
+        // A date does not say when in its day the row changed, so the day's end counts.
+        let rest_of_day = if self.is_date(self.last_change_time_source()) {
+            " + interval '1 day'"
+        } else {
+            ""
+        };
         vec![
             ("lease_until", lease_until),
             ("changed_at_raw", changed_raw),
             (
                 "changed_at",
-                format!("coalesce({changed_at}, {created_at})"),
+                format!("coalesce({changed_at}, {created_at}){rest_of_day}"),
             ),
             ("row_key", self.row_key_sql()),
             ("row_text", "ROW(t.*)::text".to_owned()),
@@ -496,6 +502,10 @@ impl<'s> MappedRelation<'s> {
             .column_role_source("id")
             .filter(|id| sql::is_integer(self.column_source_type(id)));
         id.and_then(column_or_expression_sql).unwrap_or(otherwise)
+    }
+
+    pub(crate) fn is_date(&self, source: Option<&ColumnRoleSource>) -> bool {
+        source.is_some_and(|source| self.column_source_type(source) == "date")
     }
 
     /// Returns the source of a row's last change time. Without `updated_at` it is `created_at`, so a time window reads

@@ -304,6 +304,12 @@ impl Schema {
             "payments.rowless" => {
                 return Err("[finish] cannot record a charge without a row".to_owned());
             }
+            "payments.tied" if self.ties_records_by_charge() => return Ok(()),
+            "payments.tied" => {
+                return Err(
+                    "a record's payment is linked to it, or is not written with it".to_owned(),
+                );
+            }
             "payments.resent" if self.mapping.resend_endpoint().is_some() => return Ok(()),
             "payments.resent" => return Err("[finish] has no `resend`".to_owned()),
             "retried" if self.mapping.uncharged_terms().retry_command.is_some() => return Ok(()),
@@ -445,6 +451,24 @@ impl Schema {
         } else {
             Err(format!("nothing is mapped for {to_add} in {section}"))
         }
+    }
+
+    /// Whether `[finish.adopt]` writes a record and a payment that may have no link until they are finished.
+    fn ties_records_by_charge(&self) -> bool {
+        let step = DirectWriteAction::Adopt;
+        self.table(Relation::IdempotencyKeys).is_some()
+            && !self.writes_payment_row_last()
+            && !self.is_citus_coordinator()
+            && !self.mapping.is_idempotency_key_on_payment_row()
+            && !matches!(
+                self.payment_to_record_link(),
+                PaymentToRecordLink::Key { .. }
+            )
+            && self.mapping.command(step).is_none()
+            && (self.own_sql(step).is_some()
+                || self
+                    .update_statement(step, Relation::IdempotencyKeys)
+                    .is_some())
     }
 
     /// Returns true if an idempotency record without a payment row is normal, because the service writes that row at

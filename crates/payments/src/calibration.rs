@@ -46,9 +46,22 @@ pub struct ProviderCalibrationReport {
     /// handler causes that, and so does a wrong time zone. The rows from before this time tell the two apart.
     #[serde(skip)]
     pub late_since: Option<Instant>,
+    /// Whether only the search by our own reference has failed, while each sampled charge names its row.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_search_fails: bool,
 }
 
 impl ProviderCalibrationReport {
+    /// Returns why listed charges cannot be compared with the rows. That needs no search if they name their rows.
+    pub fn obstacle_to_comparison(&self) -> Option<&str> {
+        match &self.calibration {
+            LookUpCalibrationResult::Failed { why } if !self.only_search_fails => Some(why),
+            LookUpCalibrationResult::Failed { .. }
+            | LookUpCalibrationResult::Confirmed
+            | LookUpCalibrationResult::NoPaidRows => None,
+        }
+    }
+
     /// Whether the result of the calibration (a test search for known paid payments) is still valid. A success lasts a
     /// day. Other results last a minute, because an outage may end or the first payment may arrive.
     pub fn is_still_valid(&self, now: Instant) -> bool {

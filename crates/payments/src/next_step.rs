@@ -205,14 +205,15 @@ pub fn check_resumable(detail: &RecordDetail, step: &RecoveryStep) -> Result<(),
     if !step.ends_payment() && *step != RecoveryStep::LetRetry {
         return Ok(());
     }
-    let ends_in_record = matches!(step, RecoveryStep::FinishAsFailed { .. })
-        && detail.mapping.fails_without_payment_row();
+    let ends_in_record = *step == RecoveryStep::FinishAsNotCharged
+        || (matches!(step, RecoveryStep::FinishAsFailed { .. })
+            && detail.mapping.fails_without_payment_row());
     let needs_payment =
         detail.mapping.payment_row == PaymentRowInsertTiming::First && !ends_in_record;
     if needs_payment && detail.record.payment.is_none() {
         return Err(StepRefusal::new(
             "The payment of this record is not known.",
-            "Escalate the record.",
+            "Look it up in the provider's portal, and state its charge or none with unstuck resume --stated FILE.",
         ));
     }
     if let Some(instruction) = step.instruction(detail, None)

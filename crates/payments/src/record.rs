@@ -20,7 +20,7 @@ use super::money::Money;
 use super::payment::PaymentStatus;
 use super::policy::{OperatorContext, Policy, ProviderGuarantees};
 use super::terms::{MappingTerms, OperatorHoldKind};
-use super::time::Instant;
+use super::time::{Instant, Seconds};
 
 pub use counted::{CountedPurchases, UnownedCharges};
 pub(crate) use decisions::has_id;
@@ -219,7 +219,7 @@ impl RecordDetail {
             let sent_by = self
                 .provider_key
                 .as_ref()
-                .and(policy.last_send_after)?
+                .and(self.last_send_after(policy))?
                 .after(record.created_at);
             return Some(known.max(sent_by));
         };
@@ -229,6 +229,12 @@ impl RecordDetail {
                 .worker_life
                 .map_or(last, |life| life.after(last)),
         )
+    }
+
+    /// Returns for how long after its `created_at` this operation may be sent, if the policy says so.
+    pub(crate) fn last_send_after(&self, policy: &Policy) -> Option<Seconds> {
+        let margin = self.mapping.creation_margin.unwrap_or_default();
+        Some(Seconds(policy.last_send_after?.0.saturating_add(margin.0)))
     }
 
     /// Like [`Self::latest_possible_charge_request_time`], for a payment that the provider has declined. An open record

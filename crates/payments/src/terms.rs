@@ -39,6 +39,9 @@ pub struct MappingTerms {
     /// The time after a lease has expired during which its worker may still overwrite a resumed payment. It is `None`
     /// if the worker's final write is guarded against that.
     pub worker_life: Option<Seconds>,
+    /// By how much a row may be younger than its `created_at` says. That is a day if the column is a date.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub creation_margin: Option<Seconds>,
     pub staging_charges: NonProductionChargeModes,
     pub corrections: Corrections,
     pub uncharged: UnchargedTerms,
@@ -285,6 +288,7 @@ impl Default for MappingTerms {
             records: IdempotencyRecords::default(),
             paid_state: PaidState::default(),
             worker_life: None,
+            creation_margin: None,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
             uncharged: UnchargedTerms::default(),

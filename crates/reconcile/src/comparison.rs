@@ -247,8 +247,8 @@ impl ChargeComparer<'_> {
                 } else if found.may_be_foreign() && self.renewals.leaves_open(&charge.charge) {
                     found.kind = FindingKind::Undecided;
                     found.is_renewal = true;
-                    found.detail =
-                        "it is a renewal, and no renewal is known to have a row".to_owned();
+                    "it is a renewal, and no renewal is known to have a row"
+                        .clone_into(&mut found.detail);
                 } else if found.may_be_foreign() {
                     found.detail += ", so it may also be a renewal or another application's";
                 }

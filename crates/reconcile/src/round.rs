@@ -28,7 +28,7 @@ use crate::state::{
 };
 use crate::tracked::{ChargeId, PurchaseKey, TrackedCharge};
 use payments::calibration::ProviderCalibrationReport;
-use payments::evidence::{LookUpCalibrationResult, ObservedCharge};
+use payments::evidence::ObservedCharge;
 use payments::ids::{PaymentId, ProviderAccount, ProviderRef};
 use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
@@ -318,8 +318,10 @@ impl<'r> ReconciliationRound<'r> {
         &mut self,
         report: ProviderCalibrationReport,
     ) -> Result<(), ReconciliationFailure> {
-        if let LookUpCalibrationResult::Failed { why } = report.calibration {
-            return Err(ReconciliationFailure::Calibration { why });
+        if let Some(why) = report.obstacle_to_comparison() {
+            return Err(ReconciliationFailure::Calibration {
+                why: why.to_owned(),
+            });
         }
         self.state.store_calibration_unless_failed(report);
         self.stage = Stage::Sellers;

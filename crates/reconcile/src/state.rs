@@ -333,7 +333,7 @@ impl ReconciliationState {
     /// in different charge fields than the previous calibration, all charges are listed again, because they would now
     /// be matched differently.
     pub fn store_calibration_unless_failed(&mut self, report: ProviderCalibrationReport) {
-        if matches!(report.calibration, LookUpCalibrationResult::Failed { .. }) {
+        if report.obstacle_to_comparison().is_some() {
             return;
         }
         let before = self.calibration.as_ref();

@@ -86,6 +86,9 @@ pub struct RehearsalReport {
     pub left_out: Vec<String>,
     /// The tables whose rows could not be compared with `[finish]`.
     pub not_compared: Vec<String>,
+    /// Whether a difference is about which charge or which amount a payment gets. Nobody can accept that.
+    #[serde(skip)]
+    pub has_wrong_charge: bool,
 }
 
 impl RehearsalReport {
@@ -171,14 +174,28 @@ impl<'h> RehearsalReportBuilder<'h> {
         operations: impl Iterator<Item = usize>,
         difference: RehearsalDifference,
     ) {
+        if !self.is_accepted(&difference) {
+            return self.add_unacceptable_difference(operations, difference);
+        }
+        let difference = self.counted_and_masked(difference, operations.count());
+        self.report.accepted.push(difference);
+    }
+
+    /// Adds a difference whatever `accepted_differences` lists.
+    pub fn add_unacceptable_difference(
+        &mut self,
+        operations: impl Iterator<Item = usize>,
+        difference: RehearsalDifference,
+    ) {
         let operations: Vec<usize> = operations.collect();
         let difference = self.counted_and_masked(difference, operations.len());
-        if self.is_accepted(&difference) {
-            self.report.accepted.push(difference);
-        } else {
-            self.report.differences.push(difference);
-            self.differing.extend(operations);
-        }
+        let mut tables = self.history.tables.values();
+        let table = tables.find(|table| table.name == difference.table);
+        let role = table.and_then(|table| table.role_of_column(difference.column.as_ref()?));
+        self.report.has_wrong_charge |=
+            matches!(role, Some("provider_ref" | "amount" | "currency"));
+        self.report.differences.push(difference);
+        self.differing.extend(operations);
     }
 
     /// Adds a difference of the search without the charge's id, which does not count against the writes.
@@ -200,9 +217,9 @@ impl<'h> RehearsalReportBuilder<'h> {
         }
     }
 
-    /// Only a column's value can be accepted: not a missing row, a lookup or a link.
+    /// Only what a step writes can be accepted, and not a lookup or a link.
     fn is_accepted(&self, difference: &RehearsalDifference) -> bool {
-        let column = difference.column.as_deref().filter(|column| *column != "*");
+        let column = difference.column.as_deref();
         let mut entries = self.accepted.iter().filter_map(|one| one.rsplit_once('.'));
         difference.step.is_some()
             && entries
@@ -214,7 +231,7 @@ impl<'h> RehearsalReportBuilder<'h> {
         operations: impl Iterator<Item = usize>,
         difference: RehearsalDifference,
     ) {
-        if !self.report.left_out.contains(&difference.table) {
+        if !self.is_accepted(&difference) && !self.report.left_out.contains(&difference.table) {
             self.report.left_out.push(difference.table.clone());
         }
         self.add_difference(operations, difference);
@@ -361,6 +378,14 @@ impl<'h> RehearsalReportBuilder<'h> {
             if group.without_id == SearchWithoutId::Missed {
                 self.add_failed_search(&group.operations, difference);
             } else {
+                self.report.has_wrong_charge |= matches!(
+                    group.problem,
+                    RehearsalLookUpProblem::Contradicted(_)
+                        | RehearsalLookUpProblem::Refused {
+                            mismatch: Some(_),
+                            ..
+                        }
+                );
                 self.add_difference(group.operations.into_iter(), difference);
             }
         }

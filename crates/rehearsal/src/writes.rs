@@ -23,6 +23,7 @@ use crate::report::{RehearsalDifference, RehearsalReportBuilder};
 use crate::value::{StoredTime, ValueMismatch, WrittenValueComparer, decode_if_json_document};
 pub use planned::{
     ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+    WrittenBy,
 };
 
 /// The dry run of one recovery step on sampled payment operations. Each operation is set back to the moment before the
@@ -177,6 +178,19 @@ impl<'h> RecoveryStepRehearsal<'h> {
             self.compare_unwritten_columns(planned, *part, table, tally);
         }
         self.check_payment_state(planned, tally);
+    }
+
+    pub fn note_own_code(
+        &self,
+        planned: &PlannedRecoveryWrites,
+        tally: &mut RehearsalReportBuilder<'_>,
+    ) {
+        let what = if planned.written_by == WrittenBy::PlainSql {
+            "the values that your SQL writes, because a rehearsal does not run it"
+        } else {
+            "what your function or command writes, because a rehearsal does not run it"
+        };
+        self.add_inconclusive_note(what, tally);
     }
 
     /// Notes that `[finish]` configures no writes for this recovery step, so that only its provider lookups were

@@ -8,7 +8,7 @@ use payments::ids::{PaymentId, RecordId, Scope};
 use crate::error::BadReport;
 use crate::format::{HeaderColumns, RequiredColumns};
 use crate::ids::{check_id_notation_and_length, reject_id_formatted_as_number};
-use crate::options::Options;
+use crate::options::{Options, TextEncoding};
 use crate::source::{RawReportRecord, read_file_records};
 
 /// The names of each column. Letter case, spaces and underscores do not matter.
@@ -16,6 +16,9 @@ const PAYMENT: &[&str] = &["payment", "payment id"];
 const SCOPE: &[&str] = &["scope", "tenant", "tenant id"];
 const KEY: &[&str] = &["key", "idempotency key"];
 const CHARGE: &[&str] = &["charge", "charge id"];
+
+/// The scope of the records in a table whose keys have none.
+const SCOPE_OF_PLAIN_KEYS: &str = "key";
 
 /// It names the payment only in a table that has no other column for it.
 const BARE_ID: &[&str] = &["id"];
@@ -25,7 +28,9 @@ const REQUIRED: RequiredColumns = RequiredColumns(&[
     &["payment", "payment id", "id", "key", "idempotency key"],
 ]);
 
-const WANTED: &str = "a table with the columns payment and charge, or scope, key and charge";
+const WANTED: &str = "a table with the columns payment and charge, or key and charge";
+
+pub const MAX_STATEMENTS: usize = 10_000;
 
 /// A line that has something in its column `charge`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,24 +55,43 @@ pub enum PaymentName {
 }
 
 /// Fails only if the file as a whole cannot be read.
-pub fn read_statements(file: &Path) -> Result<Vec<StatedLine>, BadReport> {
+pub fn read_statements(
+    file: &Path,
+    encoding: Option<TextEncoding>,
+) -> Result<Vec<StatedLine>, BadReport> {
     let mut head: Option<Header> = None;
     let mut nearly_header = None;
     let mut lines = Vec::new();
-    read_file_records(file, REQUIRED, &Options::default(), &mut |record| {
-        match &head {
-            None if REQUIRED.is_header_row(&record.fields) => head = Some(Header::read(record)?),
-            None if REQUIRED.count_present(&record.fields) > 0 => nearly_header = Some(record),
-            Some(header) if record.fields != header.columns.names() => {
-                if let Some(content) = header.read_line(&record).transpose() {
-                    let number = record.line;
-                    lines.push(StatedLine { number, content });
+    read_file_records(
+        file,
+        REQUIRED,
+        &Options {
+            encoding,
+            ..Options::default()
+        },
+        &mut |record| {
+            match &head {
+                None if REQUIRED.is_header_row(&record.fields) => {
+                    head = Some(Header::read(record)?);
                 }
+                None if REQUIRED.count_present(&record.fields) > 0 => nearly_header = Some(record),
+                Some(header) if record.fields != header.columns.names() => {
+                    if let Some(content) = header.read_line(&record).transpose() {
+                        let number = record.line;
+                        if lines.len() == MAX_STATEMENTS {
+                            let why = format!(
+                                "a file can have at most {MAX_STATEMENTS} statements. Split it"
+                            );
+                            return Err(BadReport::at_line(number, why));
+                        }
+                        lines.push(StatedLine { number, content });
+                    }
+                }
+                Some(_) | None => {}
             }
-            Some(_) | None => {}
-        }
-        Ok(())
-    })?;
+            Ok(())
+        },
+    )?;
     if head.is_some() {
         return Ok(lines);
     }
@@ -122,17 +146,15 @@ impl Header {
             .iter()
             .any(|field| field.contains(char::REPLACEMENT_CHARACTER))
         {
-            return Err("it has a byte that is not UTF-8. Save the file as UTF-8".to_owned());
+            return Err("it has a byte that is not UTF-8. Save the file as UTF-8, or name its encoding with --encoding".to_owned());
         }
         check_id_notation_and_length(charge)?;
         reject_id_formatted_as_number(charge)?;
         let name = match (scope, key, payment) {
-            ("", _, "") | (_, "", "") => {
-                return Err(
-                    "it names no payment. Give the payment's id, or both its scope and its key"
-                        .to_owned(),
-                );
+            (_, "", "") => {
+                return Err("it names no payment. Give the payment's id or its key".to_owned());
             }
+            ("", key, "") => PaymentName::Record(RecordId::new(SCOPE_OF_PLAIN_KEYS, key)),
             (scope @ "", _, payment) | (scope, "", payment) => {
                 check_id_notation_and_length(payment)?;
                 let scope = (!scope.is_empty()).then(|| Scope::new(scope));

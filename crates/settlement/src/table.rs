@@ -152,10 +152,21 @@ impl ColumnAlignmentCheck {
             .rposition(|name| !name.is_empty())
             .map_or(0, |last| last + 1);
         // Some programs end every line but the header with a delimiter.
+        let is_as_wide_as_before = found == wanted && self.first == Some(found);
         let is_padded = *self.first.get_or_insert(found) == found
             && record.fields.iter().skip(wanted).all(String::is_empty);
-        let is_split =
-            delimiter == ',' && found > named && has_amount_split_at_decimal_comma(format, row);
+        // A spreadsheet gives every line as many fields as its widest, which may have a remark.
+        let overflows = found > wanted
+            || (!is_as_wide_as_before
+                && record
+                    .fields
+                    .iter()
+                    .skip(named)
+                    .any(|field| !field.is_empty()));
+        let is_split = delimiter == ','
+            && found > named
+            && overflows
+            && has_amount_split_at_decimal_comma(format, row);
         if found < named || (found > wanted && !is_padded) || is_split {
             return Err(BadReport::at_line(
                 line,

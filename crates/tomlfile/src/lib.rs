@@ -40,7 +40,11 @@ pub fn read<T: DeserializeOwned, R>(
     let document = Spanned::new(table.span(), DeValue::Table(table.into_inner()));
     let mistakes = RefCell::default();
     let top = Place::top(text, document.get_ref(), &mistakes);
-    for error in &errors {
+    // The parser goes on after a mistake, and most of what it then finds follows from the first.
+    if let Some(error) = errors
+        .iter()
+        .min_by_key(|error| error.span().map(|span| span.start))
+    {
         // The parser's message names what it expected, and never what it found.
         let offset = error.span().map_or(0, |span| span.start);
         top.report_on_line(place::line_at(text, offset), error.message());

@@ -4,6 +4,13 @@ own_key AS (
 ),
 own_payments AS (
   SELECT p.* FROM near_payments p WHERE {payments p is $1, $2}
+-- if payments.tied
+  -- Only their charge ties this payment to the record. An action names it with `name_payment`.
+  UNION ALL
+  SELECT u.* FROM payments u
+  WHERE u.id_raw = {(SELECT current_setting('unstuck.payment', true)) as payments.id} AND
+  {unlinked_payment}
+-- end
 ),
 -- if payments.tenant
 own_tenant AS MATERIALIZED (

@@ -117,7 +117,7 @@ fn parse_utc_offset(text: &str) -> Result<FixedOffset, &'static str> {
     parse_zone_offset(text).ok_or("expected an offset from UTC, such as +08:00 or -05:00")
 }
 
-fn parse_text_encoding(label: &str) -> Result<TextEncoding, &'static str> {
+pub(in crate::cli) fn parse_text_encoding(label: &str) -> Result<TextEncoding, &'static str> {
     TextEncoding::from_label(label)
         .ok_or("expected an encoding such as windows-1252, gbk or shift_jis")
 }

@@ -3,6 +3,7 @@
 use config::settings::Settings;
 use discover::write;
 use document::{Document, Text};
+use mapping::finish::DirectWriteAction;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::money::Money;
 use rehearsal::history::PaymentHistorySample;
@@ -32,11 +33,6 @@ pub struct Request<'r> {
     pub suggested_limit: Option<&'r Money>,
 }
 
-struct Owner {
-    options: StoreOptions,
-    logins: Vec<String>,
-}
-
 impl Request<'_> {
     /// Returns whether the schema was installed.
     pub async fn offer(
@@ -53,16 +49,16 @@ impl Request<'_> {
         };
         let grants = Grants {
             operator: Some(self.operator.to_owned()),
-            approver: self.ask_for_approver(&owner.logins, answers, out),
+            approver: self.ask_for_approver(&owner, answers, out).await,
             approval_limit: self.ask_for_limit(&settings, answers, out),
         };
-        let database = store::postgres::PgStore::new(owner.options.clone()).database_address();
+        let database = store::postgres::PgStore::new(owner.clone()).database_address();
         if !confirm(&database, &settings, environment, &grants, answers, out) {
             return Ok(false);
         }
         let installation = Installation {
             environment,
-            owner: &owner.options,
+            owner: &owner,
             accept: &[],
             grants: &grants,
         };
@@ -86,7 +82,7 @@ impl Request<'_> {
         settings: &Settings,
         answers: &mut PromptInputReader<'_>,
         out: &mut Out<'_>,
-    ) -> Option<Owner> {
+    ) -> Option<StoreOptions> {
         let mut given = (self.setup.variable)(INSTALL_URL_VARIABLE);
         loop {
             let address = match given.take() {
@@ -106,41 +102,45 @@ impl Request<'_> {
         }
     }
 
-    async fn connect(&self, address: &str, settings: &Settings) -> Result<Owner, String> {
+    async fn connect(&self, address: &str, settings: &Settings) -> Result<StoreOptions, String> {
         let variable = |name: &str| match name {
             INSTALL_URL_VARIABLE => Some(address.to_owned()),
             other => (self.setup.variable)(other),
         };
         let options = install::owner_connection_options(Some(settings), &variable).await;
         let options = options.map_err(|why| why.to_string())?;
-        let logins = read_logins(&options).await.map_err(|why| why.to_string())?;
+        read_logins(&options).await.map_err(|why| why.to_string())?;
         // An address that leads to another environment must not give it this one's name.
         if let Some(stored) = stored_environment(&options).await
             && Some(&stored) != settings.environment.as_ref()
         {
             return Err(format!("that database is installed as {}.", stored.name));
         }
-        Ok(Owner { options, logins })
+        Ok(options)
     }
 
-    fn ask_for_approver(
+    /// The users are read after each answer, because the person may have created the approver just now.
+    async fn ask_for_approver(
         &self,
-        logins: &[String],
+        owner: &StoreOptions,
         answers: &mut PromptInputReader<'_>,
         out: &mut Out<'_>,
     ) -> Option<String> {
-        answers.ask_optional(WHICH_APPROVER, out, |user| {
-            if user == self.operator {
-                return Err(format!("{user} resumes payments, and nobody can approve their own."));
-            }
-            if !logins.iter().any(|login| login == user) {
-                return Err(format!(
-                    "There is no such user. The owner can make one with CREATE ROLE {} LOGIN PASSWORD '...'.",
-                    quote_identifier(user)
-                ));
-            }
-            Ok(user.to_owned())
-        })
+        loop {
+            let user = answers.ask_optional(WHICH_APPROVER, out, |user| Ok(user.to_owned()))?;
+            let why = match read_logins(owner).await {
+                _ if user == self.operator => {
+                    format!("{user} resumes payments, and nobody can approve their own.")
+                }
+                Ok(logins) if logins.contains(&user) => return Some(user),
+                Ok(_) => format!(
+                    "There is no such user. The owner can make one now, with CREATE ROLE {} LOGIN PASSWORD '...'.",
+                    quote_identifier(&user)
+                ),
+                Err(why) => format!("The users could not be read: {why}."),
+            };
+            print_wrapped("  ", &format!("{why} You can also type {SKIP}."), out);
+        }
     }
 
     fn ask_for_limit(
@@ -200,6 +200,14 @@ fn confirm(
         "let those roles read the mapped tables, and those functions write the columns of [finish]"
             .to_owned(),
     );
+    let steps = (settings.mapping.iter())
+        .flat_map(|mapping| DirectWriteAction::OUTCOMES.map(|step| mapping.step_writes(step)));
+    if steps.flatten().any(|step| step.sql.is_some()) {
+        add(format!(
+            "run your SQL as unstuck_sql, {}",
+            install::RIGHTS_OF_SQL
+        ));
+    }
     for (user, right) in [
         (&grants.operator, "resume payments"),
         (&grants.approver, "approve"),

@@ -1,13 +1,14 @@
 //! Sets up resuming: asks what no row shows, rehearses a `[finish]`, and turns it on if it passes.
 
 mod off;
+mod own_way;
 mod questions;
 mod resend;
 mod rows;
 mod terms;
 
+use discover::ProposedResumeWrites;
 use discover::write::finish::Finish;
-use discover::{ProposedResumeWrites, commented, write};
 use document::Document;
 use engine::rehearse::Rehearsal;
 use mapping::finish::DirectWriteAction;
@@ -50,6 +51,9 @@ pub struct Outcome {
 struct Chooser<'c, 'd, 'i, 'w> {
     draft: &'c mut ConfigDraft<'d>,
     rehearsal: &'c Rehearsal,
+    /// What the rows show, with the values that they do not prove.
+    whole: ProposedResumeWrites,
+    /// The same without the new rows that have such a value.
     proposal: ProposedResumeWrites,
     chosen: Vec<Finish>,
     answers: Option<&'c mut PromptInputReader<'i>>,
@@ -103,13 +107,13 @@ pub async fn set_up(
     }
     let footprint = rehearsal.footprint.clone().unwrap_or_default();
     let history = &rehearsal.history;
+    let whole =
+        ProposedResumeWrites::infer(&draft.found, history, &rehearsal.charges(), &footprint);
+    let mut proposal = whole.clone();
+    proposal.drop_unlearned_inserts();
     let chooser = Chooser {
-        proposal: ProposedResumeWrites::infer(
-            &draft.found,
-            history,
-            &rehearsal.charges(),
-            &footprint,
-        ),
+        whole,
+        proposal,
         draft,
         rehearsal: &rehearsal,
         chosen: Vec::new(),
@@ -147,44 +151,38 @@ pub async fn set_up(
 }
 
 impl Chooser<'_, '_, '_, '_> {
-    /// Turns a `[finish]` on or adds to it, or else leaves the proposal in the file as a comment.
+    /// Turns a `[finish]` on, or adds to it.
     async fn choose(mut self) -> Result<Outcome, Failure> {
-        let whole = self.proposal.clone();
-        self.proposal.drop_unlearned_inserts();
         let mut outcome = Outcome::default();
         let finish = self.draft.settings()?.mapping.and_then(|own| own.finish);
-        let has_command = finish
-            .iter()
-            .flat_map(|own| own.commands())
-            .any(|(key, _)| key == "command");
+        let has_step = |step| (finish.as_ref()).is_some_and(|own| own.steps.contains_key(&step));
         match finish.as_ref().map(|own| &own.application) {
             None => outcome.off = Box::pin(self.choose_way()).await.err(),
-            Some(Some(step)) if step.resend.is_none() && !has_command && step.event.is_some() => {
+            Some(Some(step))
+                if step.resend.is_none()
+                    && step.event.is_some()
+                    && !has_step(DirectWriteAction::Adopt) =>
+            {
                 Box::pin(self.add_resend(step.event.as_deref())).await?;
             }
             Some(_) => {}
         }
-        let can_fail = finish.is_some_and(|own| own.steps.contains_key(&DirectWriteAction::Fail));
+        let can_fail = has_step(DirectWriteAction::Fail);
         if outcome.off.is_none() && !can_fail {
             outcome.fail_off = Box::pin(self.add_step(Fail)).await.err();
         }
+        let is_adopt_learned = !self.draft.setup.has_finish
+            && (self.chosen.first()).is_some_and(|part| !part.step_section().is_empty());
         if !self.is_confirmed() {
-            // A resend needs no confirmation, since naming the handler was one.
+            // What a person has named or written needs no confirmation.
             self.chosen.retain(|part| part.step_section().is_empty());
             outcome.fail_off = Some(Off::NotChosen);
-            if self.chosen.is_empty() && !self.draft.setup.has_finish {
+            if is_adopt_learned {
+                self.chosen.clear();
                 outcome.off = Some(Off::NotChosen);
             }
         }
-        let (schema, mapping) = (&self.draft.schema, self.draft.proposed_mapping());
-        let left_out = outcome.off.as_ref().map_or(&[][..], Off::left_out);
-        let commented = commented::commented_out_resume_config(schema, &mapping, &whole, left_out);
         outcome.config = self.config()?;
-        if outcome.off.is_none() {
-            outcome.config = outcome.config.replace(&commented, "");
-        } else if mapping.has_writable_payments() && !outcome.config.contains(".finish]") {
-            write::append_section(&mut outcome.config, &commented);
-        }
         Ok(outcome)
     }
 
@@ -257,11 +255,11 @@ async fn rehearse_config(
     config: Result<String, String>,
     rehearsal: &Rehearsal,
 ) -> Result<RehearsalReport, Off> {
-    let settings = setup.resolve_settings(&config.map_err(Off::Unusable)?);
-    let settings = settings.map_err(|failure| Off::Unusable(failure.why))?;
+    let settings = setup.resolve_settings(&config.map_err(Off::NotLearned)?);
+    let settings = settings.map_err(|failure| Off::NotLearned(failure.why))?;
     match rehearse::open_rehearsal_session(&settings, setup.variable).await {
         Ok((session, _)) => Ok(Box::pin(rehearsal.build_report(&session)).await?),
-        Err(StoreError::CannotAnswer { why }) => Err(Off::Unusable(why)),
+        Err(StoreError::CannotAnswer { why }) => Err(Off::NotLearned(why)),
         Err(why) => Err(why.into()),
     }
 }

@@ -3,7 +3,7 @@
 //! A draft that disagrees with anything in the history is written as undecided, unless a person calls those problems real.
 
 mod dialogs;
-mod editor;
+pub(super) mod editor;
 
 use std::collections::BTreeSet;
 

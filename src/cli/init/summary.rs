@@ -4,7 +4,7 @@ use config::settings::Settings;
 use discover::write;
 use document::{Document, Text, Tone};
 use guard::server::{DatabaseServerInfo, unmapped_key_table_warning};
-use mapping::finish::DirectWriteAction;
+use mapping::finish::{DirectWriteAction, FinishStepWrites};
 use mapping::{Mapping, Relation};
 use monitor::snapshot::{Signal, Snapshot};
 use reconcile::rule::{RuleReport, RuleState};
@@ -120,7 +120,11 @@ async fn way_on(
     let (command, when) = match (&outcome.off, server.zip(settings.environment.as_ref())) {
         (Some(off), _) => off.way_on(),
         _ if settings.providers.is_empty() => Off::NoProvider.way_on(),
-        _ if outcome.report.as_ref().is_some_and(differs_when_paid) => {
+        // A person has seen the differences, and decides whether to install.
+        _ if (outcome.report.as_ref()).is_some_and(|report| {
+            differs_when_paid(report) && (answers.is_none() || report.has_wrong_charge)
+        }) =>
+        {
             ("unstuck rehearse", "once the differences are corrected")
         }
         (None, None) => return Ok(Ending::Written),
@@ -226,10 +230,14 @@ fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> 
         };
         (score, !report.differences.is_empty())
     };
+    let adopt = mapping.step_writes(DirectWriteAction::Adopt);
     let result = match mapping.resend_endpoint() {
         Some(endpoint) => format!("are found, for a resend to {endpoint}"),
         None if is_about_writes => "get the rows that your service wrote".to_owned(),
-        None if has_step(mapping, DirectWriteAction::Adopt) => "end as in your service".to_owned(),
+        None if adopt.is_some_and(FinishStepWrites::has_own_code) => {
+            "are found, for your own SQL or command".to_owned()
+        }
+        None if adopt.is_some() => "end as in your service".to_owned(),
         None => "are found, for your application to finish".to_owned(),
     };
     let text = format!("{agreed} of {tried} rehearsed payments {result}");
@@ -238,7 +246,10 @@ fn resume_feature(settings: &Settings, mapping: &Mapping, outcome: &Outcome) -> 
     } else if report.not_compared.is_empty() {
         Feature::On(text)
     } else {
-        Feature::NotKnown(Off::NotCompared(report.not_compared.clone()).reason())
+        Feature::NotKnown(format!(
+            "{} could not be compared",
+            report.not_compared.join(", ")
+        ))
     }
 }
 

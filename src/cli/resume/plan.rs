@@ -58,7 +58,11 @@ pub async fn run(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let lines = args.stated.as_deref().map(stated::read_lines).transpose()?;
+    let lines = args
+        .stated
+        .as_deref()
+        .map(|file| stated::read_lines(file, args.encoding))
+        .transpose()?;
     let session = super::open_session(settings, variable, out).await?;
     match args.step {
         Some(NamedStep::Uncharged(_)) => proof::check_can_store(settings, &session)?,

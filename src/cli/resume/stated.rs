@@ -10,6 +10,7 @@ use crate::cli::out::Failure;
 use engine::act::session::{OperatorSession, RecordProcessingError};
 use payments::evidence::Statement;
 use payments::ids::RecordId;
+use settlement::options::TextEncoding;
 use settlement::statements::{PaymentName, StatedLine, read_statements};
 
 const CHANGED_ID_ADVICE: &str =
@@ -43,9 +44,9 @@ struct NumberedStatement {
     statement: Statement,
 }
 
-pub fn read_lines(file: &Path) -> Result<Vec<StatedLine>, Failure> {
+pub fn read_lines(file: &Path, encoding: Option<TextEncoding>) -> Result<Vec<StatedLine>, Failure> {
     let name = file.display();
-    let lines = read_statements(file)
+    let lines = read_statements(file, encoding)
         .map_err(|why| Failure::problem_or_refusal(format!("No plan. {name}: {why}.")))?;
     if lines.is_empty() {
         return Err(Failure::problem_or_refusal(format!(

@@ -113,6 +113,7 @@ pub async fn open(settings: &WorkerSettings) -> Console {
             found: 1,
             rows_follow_charges: false,
             late_since: None,
+            only_search_fails: false,
             links: adapter.charge_fields_holding_our_ids(),
             misleading_fields: [].into(),
             objects: [].into(),

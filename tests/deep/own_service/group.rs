@@ -35,11 +35,10 @@ fn is_declined(nth: i64) -> bool {
 
 /// Opens a shop in which `count` workers died after their call to the provider, half an hour ago.
 async fn incident(count: i64, policy: &str) -> Shop {
-    incident_in("staging", count, policy).await
+    incident_in("staging", Schema::WithAttempt, count, policy).await
 }
 
-async fn incident_in(environment: &str, count: i64, policy: &str) -> Shop {
-    let schema = Schema::WithAttempt;
+async fn incident_in(environment: &str, schema: Schema, count: i64, policy: &str) -> Shop {
     let configuration = schema
         .configuration()
         .replace("staging", environment)
@@ -104,8 +103,17 @@ async fn assert_each_ended_once(shop: &mut Shop, operator: &Operator, count: i64
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_of_400_that_is_killed_ten_times_ends_each_payment_once() {
+    kill_a_run_ten_times(Schema::WithAttempt).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn so_does_a_run_with_the_teams_own_sql() {
+    kill_a_run_ten_times(Schema::OwnSql).await;
+}
+
+async fn kill_a_run_ten_times(schema: Schema) {
     const LOGGED: &str = "SELECT count(*)::text FROM unstuck.action_log";
-    let mut shop = incident(400, "[policy]\nplan_life = '1h'\n").await;
+    let mut shop = incident_in("staging", schema, 400, "[policy]\nplan_life = '1h'\n").await;
     let operator = shop.operator("dana").await;
     let (plan, planned) = plan_all(&operator).await;
     let counts = planned["totals"].as_array().unwrap().iter();
@@ -262,7 +270,7 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
-    let mut shop = incident_in("production", 30, "").await;
+    let mut shop = incident_in("production", Schema::WithAttempt, 30, "").await;
     let operator = shop.operator("dana").await;
     let approver = shop.member("lee", "unstuck_approver").await;
     block_in_place(|| {

@@ -19,7 +19,7 @@ macro_rules! on_schemas {
 }
 
 on_schemas!(lease_taken_between_plan_and_apply:
-    without_attempt = WithoutAttempt, with_attempt = WithAttempt, nullable_lock = NullableLock, payment_last = PaymentLast);
+    without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt, nullable_lock = NullableLock, payment_last = PaymentLast);
 
 async fn lease_taken_between_plan_and_apply(schema: Schema) {
     let mut shop = Shop::open(schema).await;
@@ -37,7 +37,7 @@ async fn lease_taken_between_plan_and_apply(schema: Schema) {
 }
 
 on_schemas!(lease_taken_between_intent_and_action:
-    without_attempt = WithoutAttempt, with_attempt = WithAttempt, nullable_lock = NullableLock, payment_last = PaymentLast);
+    without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt, nullable_lock = NullableLock, payment_last = PaymentLast);
 
 /// The retry's lease is uncommitted until the action waits for the row, so only the check under the lock can see it.
 async fn lease_taken_between_intent_and_action(schema: Schema) {
@@ -60,7 +60,7 @@ async fn lease_taken_between_intent_and_action(schema: Schema) {
     shop.assert_paid_once(2).await;
 }
 
-on_schemas!(late_success_after_an_adopt: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(late_success_after_an_adopt: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 async fn late_success_after_an_adopt(schema: Schema) {
     assert_eq!(
@@ -69,7 +69,7 @@ async fn late_success_after_an_adopt(schema: Schema) {
     );
 }
 
-on_schemas!(late_timeout_after_an_adopt: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(late_timeout_after_an_adopt: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 async fn late_timeout_after_an_adopt(schema: Schema) {
     assert_eq!(
@@ -94,7 +94,7 @@ async fn wake_old_worker_after_an_adopt(schema: Schema, fate: Fate) -> u16 {
     response.code
 }
 
-on_schemas!(late_success_during_the_last_look_of_an_adopt: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(late_success_during_the_last_look_of_an_adopt: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 /// The old worker finishes under its expired lease, so neither the lease nor the attempt changes.
 async fn late_success_during_the_last_look_of_an_adopt(schema: Schema) {
@@ -114,7 +114,7 @@ async fn late_success_during_the_last_look_of_an_adopt(schema: Schema) {
     shop.assert_paid_once(1).await;
 }
 
-on_schemas!(late_success_while_a_fail_is_planned: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(late_success_while_a_fail_is_planned: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 /// A worker that slept through its lease charges after the plan was made. It writes nothing yet, so only the provider
 /// shows that the plan is wrong.
@@ -142,7 +142,7 @@ async fn late_success_while_a_fail_is_planned(schema: Schema) {
     shop.assert_paid_once(2).await;
 }
 
-on_schemas!(retry_charges_after_the_last_look_of_a_fail: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(retry_charges_after_the_last_look_of_a_fail: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 /// The last look still shows only the decline, so only the rows show that the plan is wrong.
 async fn retry_charges_after_the_last_look_of_a_fail(schema: Schema) {
@@ -166,7 +166,7 @@ async fn retry_charges_after_the_last_look_of_a_fail(schema: Schema) {
     shop.assert_paid_once(2).await;
 }
 
-on_schemas!(an_undisturbed_fail_stores_the_decline: without_attempt = WithoutAttempt, with_attempt = WithAttempt);
+on_schemas!(an_undisturbed_fail_stores_the_decline: without_attempt = WithoutAttempt, own_sql = OwnSql, with_attempt = WithAttempt);
 
 /// This shows that the races, and nothing else, stop the two plans above.
 async fn an_undisturbed_fail_stores_the_decline(schema: Schema) {

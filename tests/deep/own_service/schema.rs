@@ -1,8 +1,24 @@
-//! The service's tables in four variants, and the configuration that describes each.
+//! The service's tables in five variants, and the configuration that describes each.
 
 const RECOVERY_POINT: &str = include_str!("../../../examples/recovery-point/unstuck.toml");
 const WITH_ATTEMPT: &str = include_str!("../../../examples/with-attempt/unstuck.toml");
 const PAYMENT_LAST: &str = include_str!("../../../examples/started-resolved/unstuck.toml");
+
+const OWN_SQL: &str = "
+[schemas.service.finish.adopt]
+sql = '''
+UPDATE payments SET status = 'succeeded', provider_ref = {ref} WHERE id = {payment};
+UPDATE idempotency_keys SET status = 'done', recovery_point = 'done', provider_ref = {ref}, response_code = 201,
+  response_body = jsonb_build_object('id', {ref}, 'amount', {amount}) WHERE scope = {scope} AND key = {key};
+'''
+
+[schemas.service.finish.fail]
+sql = '''
+UPDATE payments SET status = 'failed', provider_ref = {ref} WHERE id = {payment};
+UPDATE idempotency_keys SET status = 'done', recovery_point = 'done', provider_ref = {ref}, response_code = 402,
+  response_body = jsonb_build_object('error', {reason}) WHERE scope = {scope} AND key = {key};
+'''
+";
 
 const PAYMENT_LAST_TABLES: &str = "
     CREATE TABLE idempotency_records (
@@ -31,6 +47,8 @@ const PAYMENT_LAST_TABLES: &str = "
 pub enum Schema {
     /// The lease is `locked_until`, and a worker's writes check the status.
     WithoutAttempt,
+    /// The same tables, whose payments the team finishes with its own SQL.
+    OwnSql,
     /// A worker's writes check the attempt too.
     WithAttempt,
     /// The lease is `locked_at` plus five minutes. A worker sets it to NULL when it gives up.
@@ -42,7 +60,7 @@ pub enum Schema {
 impl Schema {
     pub fn tables(self) -> String {
         let lease = match self {
-            Self::WithoutAttempt => "locked_until timestamptz NOT NULL",
+            Self::WithoutAttempt | Self::OwnSql => "locked_until timestamptz NOT NULL",
             Self::WithAttempt => {
                 "locked_until timestamptz NOT NULL, attempt int NOT NULL DEFAULT 1"
             }
@@ -83,6 +101,12 @@ impl Schema {
     pub fn configuration(self) -> String {
         match self {
             Self::WithoutAttempt => RECOVERY_POINT.to_owned(),
+            Self::OwnSql => {
+                let (mapping, _) = RECOVERY_POINT
+                    .split_once("[schemas.service.finish.adopt]")
+                    .unwrap();
+                format!("{mapping}{OWN_SQL}")
+            }
             Self::WithAttempt => WITH_ATTEMPT.to_owned(),
             Self::NullableLock => RECOVERY_POINT.replace(
                 "lease_until = \"locked_until\"",
@@ -94,14 +118,16 @@ impl Schema {
 
     pub fn record_table(self) -> &'static str {
         match self {
-            Self::WithoutAttempt | Self::WithAttempt | Self::NullableLock => "idempotency_keys",
+            Self::WithoutAttempt | Self::OwnSql | Self::WithAttempt | Self::NullableLock => {
+                "idempotency_keys"
+            }
             Self::PaymentLast => "idempotency_records",
         }
     }
 
     pub fn lease_column(self) -> &'static str {
         match self {
-            Self::WithoutAttempt | Self::WithAttempt => "locked_until",
+            Self::WithoutAttempt | Self::OwnSql | Self::WithAttempt => "locked_until",
             Self::NullableLock | Self::PaymentLast => "locked_at",
         }
     }
@@ -109,7 +135,7 @@ impl Schema {
     /// The scope of the service's only client.
     pub fn scope(self) -> &'static str {
         match self {
-            Self::WithoutAttempt | Self::WithAttempt | Self::NullableLock => "acme",
+            Self::WithoutAttempt | Self::OwnSql | Self::WithAttempt | Self::NullableLock => "acme",
             Self::PaymentLast => "3d0f5b1e-8a42-4c6b-9e17-52c8d9a4f0b3",
         }
     }

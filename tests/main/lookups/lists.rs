@@ -238,6 +238,7 @@ async fn known_charges_share_pages_although_the_newest_is_alone_on_its_own() {
             window: Some(TimeWindow { from: at, to: at }),
             account: None,
             has_paid_sibling: false,
+            needs_request_key: false,
             operator: Operator::new("kim"),
         });
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use engine::service_store::ServiceStore;
 use serde_json::Value;
+use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::schema::install;
 
@@ -106,6 +107,21 @@ impl Service {
             place,
             store: ServiceStore::new(options),
         }
+    }
+
+    /// Replaces the mapping in the configuration, and runs `install` as the owner.
+    pub fn install(&self, text: &str) -> Ran {
+        let file = self.place.path().join("unstuck.toml");
+        let config = std::fs::read_to_string(&file).unwrap();
+        let (before_mapping, _) = config.split_once("[schemas.till").unwrap();
+        std::fs::write(&file, format!("{before_mapping}{text}")).unwrap();
+        let owner = self.ground.database.admin_options().to_url_lossy();
+        let mut command = self.place.command(&["install", "--apply"]);
+        command
+            .env("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str())
+            .output()
+            .unwrap()
+            .into()
     }
 
     /// Adds a request for EUR 25.00 whose worker died an hour ago.

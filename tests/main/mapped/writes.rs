@@ -1,9 +1,11 @@
 //! A resume writes what the service would have written, or nothing.
 
 mod orders;
+mod own_sql;
 mod races;
 mod runs;
 mod shapes;
+mod unlinked;
 mod values;
 
 use serde_json::Value;

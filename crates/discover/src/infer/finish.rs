@@ -6,7 +6,7 @@ mod decline;
 mod events;
 mod order;
 pub(crate) mod proposal;
-mod sql;
+pub(crate) mod sql;
 mod template;
 
 use std::collections::BTreeMap;
@@ -30,7 +30,7 @@ use crate::infer::proposal::ProposedTableMapping;
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind, Table};
 use crate::sample::row::{self, Row};
 use mapping::ColumnRoleSource;
-use proposal::{ColumnAssignments, FILL_IN_MARKER, ProposedResumeWrites, StepWrites, Target};
+use proposal::{ColumnAssignments, ProposedResumeWrites, StepWrites, Target, UNLEARNED};
 use template::{ColumnValueTemplateBuilder, ExampleValue};
 
 /// A payment that the service has finished, as an example of what it writes.
@@ -141,7 +141,6 @@ impl ProposedResumeWrites {
             .map(|step| (step, propose_step(found, history, charges, footprint, step)));
         Self {
             steps: steps.into(),
-            accepted: Vec::new(),
         }
     }
 }
@@ -245,7 +244,7 @@ fn propose_payment_writes(
     };
     for (column, value) in &mut writes {
         if unproven.is_some_and(|status| column == status || names_fulfilment(column)) {
-            *value = FILL_IN_MARKER.into();
+            *value = UNLEARNED.into();
         }
     }
     writes
@@ -346,7 +345,7 @@ impl<'a> CompletedExampleRows<'a> {
             Some("payment_id") if self.templater.found.proposal.payments.is_some() => {
                 self.placeholder_unless_always_null(column, "{payment}")
             }
-            Some("payment_id") => self.placeholder_unless_always_null(column, FILL_IN_MARKER),
+            Some("payment_id") => self.placeholder_unless_always_null(column, UNLEARNED),
             Some("updated_at") => (!self.repeats_creation_time(column)).then(|| "{now}".into()),
             _ if self.roles.column("expires_at") == Some(&column.name)
                 && self.has_value_in_every_row(column) =>
@@ -406,7 +405,7 @@ impl<'a> CompletedExampleRows<'a> {
             Some("id") if matches!(column.kind(), ColumnTypeKind::Uuid | ColumnTypeKind::Text) => {
                 Some("{uuid}".into())
             }
-            Some("id") => Some(FILL_IN_MARKER.into()),
+            Some("id") => Some(UNLEARNED.into()),
             _ => (column.required || self.has_value_in_every_row(column))
                 .then(|| self.infer_template_for_column(column)),
         })
@@ -483,7 +482,7 @@ impl<'a> CompletedExampleRows<'a> {
         match (own, mapped) {
             (Some(value), _) if !value.is_null() => value.clone(),
             (_, [word]) => word.as_str().into(),
-            _ => FILL_IN_MARKER.into(),
+            _ => UNLEARNED.into(),
         }
     }
 

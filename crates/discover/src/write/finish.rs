@@ -1,30 +1,27 @@
 //! The `[finish]` that is turned on.
 //!
 //! Only a [`Finish`] can be added to the configuration, and its fields are private. One comes from a [`Trial`] that has
-//! passed its rehearsal, or from a person who has named the webhook handler or the status of a failure. A step that holds a guess never becomes a trial.
+//! passed its rehearsal or whose differences a person has accepted, or from a person who has named the webhook handler. A step that holds a guess never becomes a trial.
 //!
 //! A step also stays off while it depends on a guess that no rehearsal can test: the table of orders, the time zone, or
 //! what marks a payment as paid. Accepting the comparison with Enter therefore does not confirm a guess about the orders
 //! or about that mark.
 
+use std::collections::BTreeSet;
+
 use payments::application::CONCURRENT_RESENDS;
 use payments::terms::SecondDelivery;
-use rehearsal::footprint::table::names_table;
 use rehearsal::history::RehearsedRecoveryStep;
 use rehearsal::report::RehearsalReport;
 use serde_json::Value as Json;
-use toml_edit::{DocumentMut, InlineTable, Item, Key, Value};
+use toml_edit::{Array, DocumentMut, InlineTable, Item, Key, Value};
 
 use super::{append_section, extend_list, get_or_create_section, schema_section};
 use crate::ProposedResumeWrites;
-use crate::infer::finish::proposal::{FILL_IN_MARKER, RowWrite, StepWrites, Target};
+use crate::infer::finish::proposal::{RowWrite, StepWrites, Target};
 
 /// How long a worker is assumed to keep running after its lease has ended, unless a person says otherwise.
 pub const ASSUMED_WORKER_LIFE: &str = "30m";
-
-pub(crate) const CORRECTIONS: &str = "\
-## With an approver, a resume may also correct a finished row, such as a failed payment that was charged.
-corrections = true";
 
 const ABOUT_ROWS: &str = "## What `unstuck resume` writes to your tables. After a change, run `unstuck rehearse` and `unstuck install --apply`.\n";
 
@@ -40,6 +37,9 @@ pub struct Finish {
 #[derive(Debug, Clone)]
 enum Work {
     Rows(RehearsedRecoveryStep, StepWrites),
+    /// A step's section as a person has edited it, with its heading.
+    Section(RehearsedRecoveryStep, String),
+    Command(RehearsedRecoveryStep, Vec<String>),
     Resend(Handler),
 }
 
@@ -63,17 +63,13 @@ pub enum Deliveries {
 pub struct Trial(Finish);
 
 impl ProposedResumeWrites {
-    /// Returns a step if its values are all proven or answered.
+    /// Returns a step if its values are all proven.
     pub fn trial(&self, step: RehearsedRecoveryStep, schema: &str) -> Option<Trial> {
         let writes = self.steps.get(&step).filter(|own| own.is_complete())?;
-        Some(Trial(Finish {
-            accepted: self.accepted.clone(),
-            ..Finish::new(schema, Work::Rows(step, writes.clone()))
-        }))
+        Some(Trial(Finish::new(schema, Work::Rows(step, writes.clone()))))
     }
 
-    /// Returns a configuration that has a step with only its known values. Its rehearsal shows the tables that no answer
-    /// about a column could mend.
+    /// Returns a configuration that has a step with only its known values. Its rehearsal shows the tables that it lacks.
     pub fn rehearsal_of_known_values(
         &self,
         step: RehearsedRecoveryStep,
@@ -99,6 +95,19 @@ impl Trial {
         Self(Finish::new(schema, Work::Resend(handler)))
     }
 
+    /// The explanations at the top of the draft are left out.
+    pub fn section(schema: &str, step: RehearsedRecoveryStep, text: &str) -> Self {
+        let lines = text
+            .lines()
+            .skip_while(|line| line.is_empty() || line.starts_with('#'));
+        let text = lines.flat_map(|line| [line, "\n"]).collect();
+        Self(Finish::new(schema, Work::Section(step, text)))
+    }
+
+    pub fn command(schema: &str, step: RehearsedRecoveryStep, words: Vec<String>) -> Self {
+        Self(Finish::new(schema, Work::Command(step, words)))
+    }
+
     /// Returns the configuration to rehearse.
     pub fn rehearsal(&self, config: &str) -> Result<String, String> {
         self.0.add_to(config)
@@ -110,17 +119,24 @@ impl Trial {
             Work::Rows(step, writes) if writes.has_example => report.validates_recovery_step(*step),
             // Without an example, the rehearsal shows only whether the step can be installed.
             Work::Rows(..) => report.differences.iter().all(|one| one.step.is_none()),
+            Work::Section(step, _) | Work::Command(step, _) => {
+                !report.has_wrong_charge
+                    && report.differences.iter().all(|one| one.step != Some(*step))
+            }
             Work::Resend(_) => report.differences.is_empty(),
         };
-        let mut finish = has_passed.then(|| self.0.clone())?;
-        finish.accepted.retain(|name| {
-            let (table, column) = name.rsplit_once('.').unwrap_or_default();
-            report.accepted.iter().any(|difference| {
-                difference.column.as_deref() == Some(column)
-                    && names_table(table, &difference.table)
-            })
-        });
-        Some(finish)
+        has_passed.then(|| self.0.clone())
+    }
+
+    /// Returns the `[finish]` with the differences of its rehearsal as accepted ones, unless a charge or an amount is wrong.
+    pub fn despite(&self, report: &RehearsalReport) -> Option<Finish> {
+        let of_writes = report.differences.iter().filter(|one| one.step.is_some());
+        let names =
+            of_writes.filter_map(|one| Some(format!("{}.{}", one.table, one.column.as_ref()?)));
+        (!report.has_wrong_charge).then(|| Finish {
+            accepted: Vec::from_iter(names.collect::<BTreeSet<_>>()),
+            ..self.0.clone()
+        })
     }
 }
 
@@ -137,7 +153,7 @@ impl Finish {
         Self::new(schema, Work::Resend(handler))
     }
 
-    /// Returns the section of its step after an empty line.
+    /// Returns the section of the rows that `init` has learned, after an empty line.
     pub fn step_section(&self) -> String {
         let Work::Rows(step, writes) = &self.work else {
             return String::new();
@@ -162,7 +178,20 @@ impl Finish {
         if !has_key(&text, &self.schema, None) {
             append_section(&mut text, &format!("{ABOUT_ROWS}{heading}"));
         }
-        append_section(&mut text, self.step_section().trim_start());
+        match &self.work {
+            Work::Command(step, words) => {
+                let key = match step {
+                    RehearsedRecoveryStep::Adopt => "command",
+                    RehearsedRecoveryStep::Fail => "fail_command",
+                };
+                text = set(&text, &self.schema, key, Array::from_iter(words))?;
+            }
+            Work::Section(_, section) => append_section(&mut text, section),
+            Work::Rows(..) | Work::Resend(_) => {
+                append_section(&mut text, self.step_section().trim_start());
+            }
+        }
+        super::parse(&text)?;
         let is_told = |key| has_key(&text, &self.schema, Some(key));
         if is_told("late_worker") || is_told("worker_life") {
             return Ok(text);
@@ -272,7 +301,9 @@ fn to_toml(value: &Json) -> Value {
     match value {
         Json::Null => "{null}".into(),
         Json::Bool(flag) => (*flag).into(),
-        Json::Number(number) => number.as_i64().map_or(FILL_IN_MARKER.into(), Value::from),
+        Json::Number(number) => number
+            .as_i64()
+            .map_or_else(|| number.as_f64().unwrap_or_default().into(), Value::from),
         Json::String(text) => text.into(),
         Json::Array(items) => Value::Array(items.iter().map(to_toml).collect()),
         Json::Object(fields) => inline_table(fields.iter()),

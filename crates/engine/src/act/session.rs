@@ -289,6 +289,30 @@ impl OperatorSession {
         join(calibrating, reading).await.1
     }
 
+    /// Repeats the lookup of each record that a stated charge has led to a payment, so that the statement is checked for both.
+    pub(crate) async fn repeat_for_tied_payments(
+        &self,
+        all: &mut [RecordLookupResult],
+        storage: LookupStorage,
+        mode: LookupMode<'_>,
+    ) {
+        for result in all {
+            if let Ok((record, lookup)) = &*result
+                && lookup
+                    .statement()
+                    .is_some_and(|stated| stated.charge.is_some())
+                && (self.store.learn_from_lookup(&record.detail, lookup)
+                    || record.detail.rows.is_payment_only_tied)
+                && let Ok(tied) = self.read_record(&record.detail.record.id).await
+                && let Some(again) = Box::pin(self.look_up_at_providers(vec![tied], storage, mode))
+                    .await
+                    .pop()
+            {
+                *result = again;
+            }
+        }
+    }
+
     /// Looks up several idempotency records at their providers together, and returns the results in the same order.
     pub(crate) async fn look_up_at_providers(
         &self,

@@ -88,6 +88,7 @@ impl<'a> LookupJob<'a> {
         };
         let records = rows.iter().flatten().cloned().collect();
         let mut answers = Box::pin(session.look_up_at_providers(records, self.storage, mode)).await;
+        Box::pin(session.repeat_for_tied_payments(&mut answers, self.storage, mode)).await;
         if self.searches_other_purchases {
             Box::pin(other_purchases::search_after(&session.store, &mut answers)).await;
         }

@@ -163,7 +163,8 @@ impl ReconciliationWorker<'_> {
     ) -> Result<(), ReconciliationFailure> {
         let stored = round.state().last_successful_calibration().cloned();
         let mut report = stored.filter(|one| {
-            one.calibration == LookUpCalibrationResult::Confirmed && one.is_still_valid(self.now)
+            (one.calibration == LookUpCalibrationResult::Confirmed || one.only_search_fails)
+                && one.is_still_valid(self.now)
         });
         for store in self.databases.responding_stores() {
             if report

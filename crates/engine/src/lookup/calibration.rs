@@ -61,6 +61,7 @@ pub async fn calibrate_provider(
             found: 0,
             rows_follow_charges: false,
             late_since: None,
+            only_search_fails: false,
             links: provider.charge_fields_holding_our_ids(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),

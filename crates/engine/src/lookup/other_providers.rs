@@ -49,7 +49,7 @@ pub(crate) async fn ask_other_providers(
         let asking: BoxFuture<'_, _> =
             Box::pin(ask_provider_about_payments(store, other, &queries, mode));
         for ((own, answer), query) in waiting.into_iter().zip(asking.await).zip(&queries) {
-            own.add_other_provider(answer, query);
+            own.add_other_provider(&answer, query);
         }
     }
 }

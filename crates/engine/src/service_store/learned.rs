@@ -103,6 +103,11 @@ impl ServiceStore {
         self.learned.update(id, |known| known.order = Some(order));
     }
 
+    pub fn remember_payment_id(&self, id: &RecordId, payment: PaymentId) {
+        self.learned
+            .update(id, |known| known.payment = Some(payment));
+    }
+
     /// Remembers the ids that a provider lookup has revealed and the database rows lack: the order id on the payment's
     /// own charge, and provider idempotency keys that may belong to another record. Returns true if any id was new, in
     /// which case the record is worth reading again.
@@ -138,7 +143,8 @@ impl ServiceStore {
         let keys: Vec<&ProviderKey> = keys
             .filter(|key| !key.as_str().is_empty() && Some(*key) != detail.provider_key.as_ref())
             .collect();
-        let payment = sibling_payment_with_charge(detail, evidence);
+        let payment = sibling_payment_with_charge(detail, evidence)
+            .or_else(|| payment_of_own_charge(detail, evidence));
         if order.is_none() && payment.is_none() && keys.is_empty() {
             return false;
         }
@@ -165,6 +171,28 @@ fn order_of_own_charge<'c>(
         return row.order.as_ref();
     }
     charge.order.as_ref()
+}
+
+/// Returns the payment that the charge of an open record names or is stored by, if no link leads from the record to one.
+fn payment_of_own_charge<'e>(
+    detail: &RecordDetail,
+    evidence: &'e Evidence,
+) -> Option<&'e PaymentId> {
+    if detail.record.payment.is_some() || !detail.rows.is_record_open {
+        return None;
+    }
+    let stated = evidence
+        .statement()
+        .and_then(|checked| checked.charge.as_ref());
+    let by_key = evidence.charges().iter().filter(|charge| {
+        detail.provider_key.is_some() && charge.provider_key == detail.provider_key
+    });
+    let mut payments: BTreeSet<&PaymentId> = BTreeSet::new();
+    for charge in by_key.chain(stated) {
+        payments.extend(&charge.reference);
+        payments.extend(charge.details.stored_by.iter().map(|row| &row.payment));
+    }
+    payments.pop_first().filter(|_| payments.is_empty())
 }
 
 /// Returns the id of another open payment with the same idempotency key, if a charge at the provider refers to that

@@ -326,6 +326,7 @@ fn provider_query_for_charge(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        needs_request_key: false,
     };
     Some((Some(known.provider.clone()), query))
 }
@@ -353,6 +354,7 @@ pub(crate) fn provider_query_for_payment(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        needs_request_key: false,
     };
     Some((row.provider.clone(), query))
 }
@@ -384,6 +386,7 @@ fn provider_query_for_settlement_line(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        needs_request_key: false,
     };
     Some((Some(ProviderName::new(id.scope.as_str())), query))
 }

@@ -91,7 +91,24 @@ fn warning(
     warnings.extend(served_order_warning(change, record));
     warnings.extend(kind.and_then(|kind| ignored_order_warning(kind, record)));
     warnings.extend(webhook_warning(change, record));
+    warnings.extend(kind.and_then(|_| accepted_differences_warning(record)));
     (!warnings.is_empty()).then(|| warnings.join(" "))
+}
+
+fn accepted_differences_warning(record: &RecordWithHistory) -> Option<String> {
+    let accepted = &record
+        .detail
+        .rows
+        .plan_facts
+        .as_ref()?
+        .finish
+        .accepted_differences;
+    (!accepted.is_empty()).then(|| {
+        format!(
+            "Your team has accepted that a resume writes {} differently from your service.",
+            accepted.join(", ")
+        )
+    })
 }
 
 /// Code that fails a payment usually cancels its order too, which is wrong if another payment pays that order.

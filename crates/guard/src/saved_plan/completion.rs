@@ -8,6 +8,7 @@ use payments::record::RecordStatus;
 use payments::recovery::ClientRetry;
 use payments::resume::ResumeKind;
 use payments::time;
+use payments::timeline::TimelineEntry;
 
 /// The result of verifying a plan step's effects after the database reported the step as done.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -103,6 +104,7 @@ impl VerifiedPlanStepOutcome {
                 confirmed.join("; ")
             ))
         } else {
+            confirmed.extend(rows_written(after));
             Self::Done(confirmed.join("; "))
         }
     }
@@ -189,6 +191,21 @@ impl VerifiedPlanStepOutcome {
             )),
         }
     }
+}
+
+/// Returns how many rows of each table a team's SQL has written, as the newest change's entry in the audit log has it.
+fn rows_written(after: &RecordWithHistory) -> Option<String> {
+    const LABEL: &str = "rows written: ";
+    let mut entries = after
+        .timeline
+        .value()?
+        .iter()
+        .rev()
+        .filter_map(TimelineEntry::logged);
+    let change =
+        entries.find(|row| row.entry == "outcome" && row.action.parse::<ResumeKind>().is_ok())?;
+    let (_, counts) = change.note.as_ref()?.rsplit_once(LABEL)?;
+    Some(format!("{LABEL}{counts}"))
 }
 
 /// Returns the resume decision that carrying out the plan stored in the database, or `None` if the plan's effects

@@ -19,7 +19,7 @@ use payments::pool::Suggestion;
 use payments::record::{Record, RecordStatus};
 use payments::recovery::{ClientRetry, RecoveryStep};
 use payments::resume::{Correction, NamedStep, ResumeKind};
-use payments::time::{self, Instant, Now};
+use payments::time::{self, Now};
 
 const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as proof. With --act and --step hand_back or \
     --step not_charged, unstuck resume makes both lookups by itself.";
@@ -177,7 +177,7 @@ impl ProposedRecoveryStep {
                 missing_setup: record.detail.mapping.unattended.setup_for(kind),
                 retry: ClientRetry::after(&next, &record.detail, record.at),
                 progress: plan.approval_status(&record, context),
-                ..Self::from_plan(plan, chosen, kind, record.at)
+                ..Self::from_plan(plan, chosen, kind, &record)
             };
         }
         if let Some(decision) = record.resume_request_awaiting_service() {
@@ -268,7 +268,13 @@ impl ProposedRecoveryStep {
         }
     }
 
-    fn from_plan(plan: &Plan, step: NextStep, kind: ResumeKind, planned_at: Instant) -> Self {
+    fn from_plan(
+        plan: &Plan,
+        step: NextStep,
+        kind: ResumeKind,
+        history: &RecordWithHistory,
+    ) -> Self {
+        let (rows, planned_at) = (&history.detail.rows, history.at);
         let record = plan.record();
         let change = plan.planned_change();
         let promises: Vec<String> = plan
@@ -285,6 +291,7 @@ impl ProposedRecoveryStep {
                 version: record.version.clone(),
                 order: record.order.clone(),
                 named_order: None,
+                tied_payment: record.payment.clone().filter(|_| rows.is_payment_only_tied),
                 hash: plan.hash().clone(),
                 promises: plan.planned_effects().to_vec(),
                 planned_at,

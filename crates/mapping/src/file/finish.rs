@@ -130,7 +130,8 @@ struct StepSection {
     insert: BTreeMap<String, OneOrMore<Row>>,
     /// The same updates, under the names that the tables have in the database.
     #[serde(flatten)]
-    by_table: BTreeMap<String, Row>,
+    #[schemars(with = "BTreeMap<String, Row>")]
+    by_table: BTreeMap<String, Value>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -287,7 +288,14 @@ fn step_writes(
             });
         }
     }
-    let mut updates = step.by_table;
+    let mut updates = BTreeMap::new();
+    for (name, written) in step.by_table {
+        let Value::Table(columns) = written else {
+            at.key(&name).report("is no key of this section. If it is a setting such as worker_life, move it up under the heading that ends in .finish]");
+            continue;
+        };
+        updates.insert(name, Row(columns.into_iter().collect()));
+    }
     let by_relation = [
         step.idempotency_keys,
         step.payments,

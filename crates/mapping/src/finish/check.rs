@@ -308,18 +308,6 @@ fn check_step_writes_all_stuck_rows(
     }
     let has_records = schema.table(Relation::IdempotencyKeys).is_some();
     let is_unfinished = schema.require_mapped("payments.unfinished").is_ok();
-    if has_records
-        && is_unfinished
-        && schema.require_mapped("payments.record").is_err()
-        && has(WriteTarget::Update(Relation::IdempotencyKeys))
-    {
-        return Err(format!(
-            "a record and its payment are finished together, but the mapping does not link \
-             them. Add record = {{ scope = \"…\", key = \"…\" }} to {}, with the payment's columns \
-             that hold them. If it has none, write the key as {{ sql = \"…\" }}",
-            schema.mapping.config_section_name(Relation::Payments)
-        ));
-    }
     if writes.has_own_code() {
         return Ok(());
     }

@@ -101,6 +101,7 @@ impl Schema {
         FinishValues {
             adopt: self.step_values(DirectWriteAction::Adopt),
             fail: self.step_values(DirectWriteAction::Fail),
+            accepted_differences: self.mapping.accepted_differences.clone(),
         }
     }
 

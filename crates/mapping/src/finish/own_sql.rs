@@ -103,9 +103,14 @@ impl OwnSql {
             .any(|used| *used == Placeholder::Named(name))
     }
 
-    /// Returns the tables that the statements themselves write, without their schemas.
-    pub fn written_tables(&self) -> impl Iterator<Item = String> {
-        self.writes().map(|write| bare_table_name(&write.table))
+    /// Returns the tables that the statements themselves write.
+    pub fn written_tables(&self) -> impl Iterator<Item = &str> {
+        self.writes().map(|write| write.table.as_str())
+    }
+
+    /// Whether every statement writes a table. One that does not is there for the function that it calls.
+    pub fn is_plain(&self) -> bool {
+        self.statements.iter().all(|own| !own.writes.is_empty())
     }
 
     pub(crate) fn inserts_into(&self, table: &str) -> bool {

@@ -193,6 +193,11 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
             BookedIn::Record
         },
         payments_name_order: schema.require_mapped("payments.order_id").is_ok(),
+        creation_margin: [Relation::Payments, Relation::IdempotencyKeys]
+            .map(|relation| schema.mapped_relation(relation))
+            .iter()
+            .any(|table| table.is_date(table.column_role_source("created_at")))
+            .then_some(Seconds(86_400)),
         staging_charges: schema.charge_modes_allowed_in_staging(),
         worker_life: Some(Seconds(schema.max_worker_seconds_past_lease()))
             .filter(|life| life.0 > 0),

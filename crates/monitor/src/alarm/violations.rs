@@ -135,7 +135,7 @@ fn mention_renewals(alarm: &mut Alarm, snapshot: &Snapshot) {
     }
     let line = ChargeFilter::WITHOUT_RENEWALS;
     alarm.what = format!("No renewal has a payment row ({} found)", alarm.count);
-    alarm.next = "See rule P8 in tab 5.".to_owned();
+    "See rule P8 in tab 5.".clone_into(&mut alarm.next);
     alarm.consequence = Some(Consequence::Other(format!(
         "If your service records none, write {line} under [policy]."
     )));

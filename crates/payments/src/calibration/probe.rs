@@ -156,6 +156,7 @@ impl PaidPaymentSample {
             account: self.account.clone(),
             tenant: None,
             has_paid_sibling: false,
+            needs_request_key: false,
             operator: Operator::new("calibration"),
         }
     }
@@ -215,11 +216,24 @@ pub fn build_calibration_report(
     let mode = seen_mode.or(subject.key_mode);
     let found = probes.iter().filter(|probe| probe.is_found()).count();
     let assumed_mode = subject.assumed_mode.filter(|_| found == 0);
-    let failure =
-        describe_live_or_test_key_mismatch(subject, mode, subject.declared_mode.or(assumed_mode))
-            .or_else(|| diagnose_missing_charges(subject, probes))
-            .or_else(|| diagnose_missing_link(subject, probes))
-            .or_else(|| diagnose_wrong_id_field(subject, &pairs));
+    let wrong_mode =
+        describe_live_or_test_key_mismatch(subject, mode, subject.declared_mode.or(assumed_mode));
+    let names_rows = links.iter().any(|(column, field)| {
+        pairs
+            .iter()
+            .all(|pair| field_matches_column(*pair, column, field) == Some(true))
+    });
+    let is_missed_by_search = |probe: &KnownPaidPaymentLookup<'_>| {
+        matches!(probe.answer, PaidRowLookupOutcome::FoundOnlyByStoredId(_))
+    };
+    let only_search_fails = wrong_mode.is_none()
+        && names_rows
+        && pairs.len() == probes.len()
+        && probes.iter().any(is_missed_by_search);
+    let failure = wrong_mode
+        .or_else(|| diagnose_missing_charges(subject, probes))
+        .or_else(|| diagnose_missing_link(subject, probes))
+        .or_else(|| diagnose_wrong_id_field(subject, &pairs));
     let wrong_filter = diagnose_wrong_list_filter(subject, &links, &pairs);
     let late_since = match (&failure, &wrong_filter) {
         (None, Some(_)) => first_charge_of_late_rows(&pairs),
@@ -236,6 +250,7 @@ pub fn build_calibration_report(
         database: subject.database.clone(),
         at: now,
         late_since,
+        only_search_fails: only_search_fails && wrong_filter.is_none(),
         calibration: match failure.or(wrong_filter) {
             Some(why) => LookUpCalibrationResult::Failed { why },
             None if probes.is_empty() => LookUpCalibrationResult::NoPaidRows,

@@ -20,7 +20,7 @@ impl ProviderLookUpQuery {
 
 impl Evidence {
     /// Adds the other provider's charges that no row stores. This lookup then proves no more than both together do.
-    pub fn add_other_provider(&mut self, other: Self, query: &ProviderLookUpQuery) {
+    pub fn add_other_provider(&mut self, other: &Self, query: &ProviderLookUpQuery) {
         if other.had_nothing_to_ask() {
             return;
         }

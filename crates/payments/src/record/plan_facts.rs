@@ -42,6 +42,9 @@ pub struct UnappliedWebhook {
 pub struct FinishValues {
     pub adopt: StepValues,
     pub fail: StepValues,
+    /// The mapping's `accepted_differences`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted_differences: Vec<String>,
 }
 
 /// The statuses that one step of `[finish]` sets, where they are constants, and the rows that it inserts.

@@ -29,6 +29,11 @@ impl ProviderLookUpQuery {
             }),
             account: None,
             has_paid_sibling: siblings.any(|payment| payment.status == PaymentStatus::Succeeded),
+            needs_request_key: detail.rows.is_record_open
+                && detail.provider_key.is_some()
+                && (detail.rows.is_payment_only_tied
+                    || (record.payment.is_none()
+                        && (record.order.is_none() || record.money.is_none()))),
             operator,
         }
     }

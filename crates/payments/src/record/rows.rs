@@ -33,6 +33,12 @@ pub struct RowFacts {
     /// The key of an open record that began with this payment, which has none. It is read only where `[finish]` writes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub possible_record: Option<String>,
+    /// Whether no link leads from the record to its payment, so that only their charge ties them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_payment_only_tied: bool,
+    /// For an open record without a payment, one that has no record, has not failed, and may be its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub possible_payment: Option<String>,
     /// The time at which the idempotency record expires, after which its stored response is no longer replayed.
     pub expires_at: Option<Instant>,
     /// Whether the payment operation's charge is recorded only in an operator's resume decision, and in none of the

@@ -37,8 +37,8 @@ impl Found<'_> {
         }
         let sent_by = self
             .facts
-            .policy
-            .last_send_after?
+            .detail
+            .last_send_after(self.facts.policy)?
             .after(detail.record.created_at);
         Some(sent_by.max(detail.last_attempt_at.unwrap_or(sent_by)))
     }

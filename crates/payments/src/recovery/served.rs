@@ -4,12 +4,12 @@
 //! them. They are made here too, so that no plan promises such a change.
 //!
 //! Two refusals guard against rows that are only half written. A payment without an order is not marked as paid if four
-//! in five of the recent paid payments have one. Nor are the rows written for a payment without a record, if an open
-//! record without a payment began in the minute before it, because that record may be its own.
+//! in five of the recent paid payments have one. Nor is a payment without a record, if an open
+//! record without a payment began in the minute before it, because that record may be its own and has to end with it.
 
 use super::facts::Facts;
 use super::{RecoveryStep, compare_by_hand, escalate};
-use crate::evidence::ObservedCharge;
+use crate::evidence::{ChargeMatchBasis, Evidence, ObservedCharge};
 use crate::payment::PaymentStatus;
 use crate::record::{OrderStatusCategory, RecordDetail};
 use crate::refusal::StepRefusal;
@@ -41,6 +41,9 @@ impl Facts<'_> {
             {
                 return Some(refusal);
             }
+            if let Some(refusal) = self.untied_charge(step.charge()?) {
+                return Some(refusal);
+            }
             if let Some(refusal) = self.unpayable_order(step.charge()?) {
                 return Some(refusal);
             }
@@ -56,7 +59,9 @@ impl Facts<'_> {
         if let Some(refusal) = self.other_final_status(&PaymentStatus::Failed) {
             return Some(refusal);
         }
-        if !is_correction && let Some(refusal) = self.record_left_open() {
+        if *step == RecoveryStep::FinishAsNotCharged
+            && let Some(refusal) = self.payment_that_may_be_charged()
+        {
             return Some(refusal);
         }
         self.incomplete_writes(&PaymentStatus::Failed, "fail")
@@ -81,7 +86,34 @@ impl Facts<'_> {
                 "The open record {key} began with this payment and may be its own. A resume would leave it open, so the \
                  client's retry could charge again."
             ),
-            "Map `record` by a value that exists before the charge, or let your application finish the payment.",
+            "Resume that record, which finishes both. If its charge is not found, state it for the record.",
+        ))
+    }
+
+    /// A charge that only names the payment does not show that the record is that payment's.
+    fn untied_charge(&self, charge: &ObservedCharge) -> Option<StepRefusal> {
+        let is_tied = charge.details.found_by == ChargeMatchBasis::Statement
+            || (charge.provider_key.is_some() && charge.provider_key == self.detail.provider_key);
+        (self.detail.rows.is_payment_only_tied && !is_tied).then(|| {
+            StepRefusal::new(
+                format!(
+                    "Nothing shows that {} was made with this record's key.",
+                    charge.provider_ref
+                ),
+                "Look it up again, or state that charge for the record.",
+            )
+        })
+    }
+
+    /// A record that fails lets its client pay again. Where only a person says that it has no charge, none of the payments that may be its own may hold money.
+    fn payment_that_may_be_charged(&self) -> Option<StepRefusal> {
+        Evidence::newest(self.lookups.iter())?.statement()?;
+        let payment = self.detail.rows.possible_payment.as_ref()?;
+        Some(StepRefusal::new(
+            format!(
+                "Payment {payment} has no record and has not failed, so it may be this record's, with a charge."
+            ),
+            "If it is open, finish it first. If it is this record's and was charged, state that charge for the record.",
         ))
     }
 

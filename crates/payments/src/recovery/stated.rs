@@ -273,8 +273,8 @@ impl Facts<'_> {
             return Some(last);
         }
         let sent_by = self
-            .policy
-            .last_send_after?
+            .detail
+            .last_send_after(self.policy)?
             .after(self.detail.record.created_at);
         Some(sent_by.max(self.detail.last_attempt_at.unwrap_or(sent_by)))
     }

@@ -50,7 +50,9 @@ impl HttpProvider {
             };
             let page = parse_json_body(&self.client.send(request).await.ok()?).ok()?;
             let mut types = settings.success_types(None);
-            types.iter_mut().for_each(|kind| kind.insert_str(0, "v1."));
+            for kind in &mut types {
+                kind.insert_str(0, "v1.");
+            }
             let all = json_list_at(&page, &settings.items).ok()?.iter();
             let mut thin = all
                 .filter(|item| item.member_text("event_payload") == Some("thin"))

@@ -57,6 +57,7 @@ fn query() -> ProviderLookUpQuery {
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        needs_request_key: false,
     }
 }
 

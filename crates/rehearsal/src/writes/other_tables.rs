@@ -91,9 +91,12 @@ impl<'h> RecoveryStepRehearsal<'h> {
         let (verb, write) = match part.change {
             Change::Inserted => (
                 "inserted",
-                format!("insert.{} = {{ … }}", toml_key(&part.table.short_name())),
+                format!(
+                    "insert.{} = {{ … }} or `sql`",
+                    toml_key(&part.table.short_name())
+                ),
             ),
-            Change::Updated => ("wrote", "a trigger of your own".to_owned()),
+            Change::Updated => ("wrote", "`sql`".to_owned()),
         };
         let let_finish =
             "let your application finish payments, with `step` or `command` in place of `adopt`";
@@ -220,17 +223,25 @@ fn is_written_by_trigger(
     planned: &PlannedRecoveryWrites,
     footprint: &Footprint,
 ) -> bool {
-    planned.rows.iter().any(|row| {
-        let source = footprint.table(&row.table);
-        let mut triggers = source.into_iter().flat_map(|source| &source.triggers);
-        triggers.any(|trigger| {
-            let fires = match row.target {
-                PlannedWriteTarget::Update(_) => trigger.on_update,
-                PlannedWriteTarget::InsertPayment | PlannedWriteTarget::Insert => trigger.on_insert,
-            };
-            fires && table.is_written_by(trigger)
+    let updated = planned
+        .also_updated
+        .iter()
+        .filter_map(|name| footprint.table(name));
+    let mut triggers = updated.flat_map(|source| &source.triggers);
+    triggers.any(|trigger| table.is_written_by(trigger))
+        || planned.rows.iter().any(|row| {
+            let source = footprint.table(&row.table);
+            let mut triggers = source.into_iter().flat_map(|source| &source.triggers);
+            triggers.any(|trigger| {
+                let fires = match row.target {
+                    PlannedWriteTarget::Update(_) => trigger.on_update,
+                    PlannedWriteTarget::InsertPayment | PlannedWriteTarget::Insert => {
+                        trigger.on_insert
+                    }
+                };
+                fires && table.is_written_by(trigger)
+            })
         })
-    })
 }
 
 fn toml_key(name: &str) -> String {

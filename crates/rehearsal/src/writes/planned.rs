@@ -18,6 +18,17 @@ pub struct PlannedRecoveryWrites {
     pub payment_states: Option<Vec<String>>,
     /// The tables that the step also updates, and whose values cannot be rehearsed, such as the attempts.
     pub also_updated: Vec<String>,
+    pub written_by: WrittenBy,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WrittenBy {
+    #[default]
+    Rows,
+    /// SQL whose statements name every table that they write.
+    PlainSql,
+    /// A command, or SQL that calls a function.
+    OpaqueCode,
 }
 
 #[derive(Debug, Clone)]

@@ -209,7 +209,8 @@ fn line_contribution_to_payout(
         )?,
     };
     let fee = match row.first_non_empty_field(FEE_COLUMNS) {
-        "" => Money::new(0, gross.currency.code()),
+        // A spreadsheet's accounting format shows zero as a dash.
+        "" | "-" => Money::new(0, gross.currency.code()),
         fee => row.parse_money(fee, gross.currency.code())?,
     };
     let minor = gross

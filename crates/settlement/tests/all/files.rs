@@ -553,3 +553,25 @@ fn too_many_title_rows_are_refused_by_naming_the_limit() {
         "{why}"
     );
 }
+
+#[test]
+fn a_report_that_a_spreadsheet_has_padded_or_formatted_gives_the_lines_of_the_clean_one() {
+    let report = |padding: &str, remark: &str, no_fee: &str| {
+        format!(
+            "balance_transaction_id,created_utc,currency,gross,fee,net,reporting_category,source_id,charge_id{padding}\n\
+             txn_1,2026-12-02 14:05:00,eur,1250,19,1231,charge,ch_1,ch_1{padding}\n\
+             txn_2,2026-12-03 09:00:00,eur,300,4,296,charge,ch_2,ch_2{padding}{remark}\n\
+             txn_3,2026-12-15 16:30:00,eur,-45,{no_fee},-45,refund,re_3,ch_2{padding}\n"
+        )
+    };
+    let clean = lines("stripe", report("", "", "0"));
+    for saved in [
+        report(",,", "", "0"),
+        report(",", "checked", "0"),
+        report("", "", " -   "),
+    ] {
+        assert_eq!(lines("stripe", &saved), clean, "{saved}");
+    }
+    let split = report(",", "", "0").replace("300,4,296", "300,50,4,296");
+    assert!(refusal("stripe", split).contains("line 3"));
+}

@@ -228,6 +228,7 @@ impl IdempotencyRecordRow {
             records: terms.records,
             paid_state: terms.paid_state,
             worker_life: terms.worker_life,
+            creation_margin: terms.creation_margin,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
             uncharged: profile.uncharged.clone(),

@@ -286,6 +286,16 @@ pub async fn stored_last_send_after(options: &StoreOptions) -> Option<Seconds> {
     Some(Seconds(seconds.try_into().ok()?))
 }
 
+/// Returns the schemas that a team's SQL may write to, and its search path. Returns `None` if no SQL is installed.
+pub async fn places_of_own_sql(options: &StoreOptions) -> Option<[String; 2]> {
+    const PLACES_SQL: &str = "SELECT ARRAY[ \
+        (SELECT string_agg(DISTINCT c.relnamespace::regnamespace::text, ', ') FROM pg_catalog.pg_class c \
+          WHERE c.relkind IN ('r', 'p') AND has_table_privilege(f.proowner, c.oid, 'INSERT')), \
+        (SELECT substring(s FROM '^search_path=(.*)') FROM unnest(f.proconfig) AS s WHERE s LIKE 'search\\_path=%')] \
+        FROM pg_catalog.pg_proc f WHERE f.oid = to_regproc('unstuck.team_statement')";
+    fetch_scalar_as_installer(options, PLACES_SQL).await.ok()
+}
+
 async fn fetch_scalar_as_installer<T>(
     options: &StoreOptions,
     query: &'static str,

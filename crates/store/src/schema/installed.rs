@@ -17,8 +17,8 @@ use monitor::store_error::StoreError;
 /// writes the file from a fresh installation.
 const EXPECTED_OBJECT_HASHES: &str = include_str!("installed.txt");
 
-/// The hashes of the tables that only some installations have: those of an earlier version, which an upgrade keeps with
-/// their rows, and the one that writes on Citus need.
+/// The hashes of what only some installations have: the tables of an earlier version, which an upgrade keeps with their
+/// rows, the one that writes on Citus need, and the functions for a team's own SQL.
 const OPTIONAL_TABLE_HASHES: &str = include_str!("installed_optional.txt");
 
 /// The query that lists the objects of schema `unstuck` with their hashes.

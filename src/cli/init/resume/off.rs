@@ -11,21 +11,12 @@ use crate::cli::out::Failure;
 pub enum Off {
     Postponed,
     NoProvider,
-    NoPaidState,
-    Undecided,
-    NoRow,
-    NoExample,
-    NoFailure,
+    /// The mapping lacks something, about which `init` asks.
+    Undecided(&'static str),
     /// The database or the provider did not answer, so the rows may well prove everything.
     NotKnown(String),
-    /// The service writes these tables too.
-    OtherTables(Vec<String>),
-    NotCompared(Vec<String>),
-    /// These columns and roles are neither proven nor answered.
-    Unproven(Vec<String>),
-    /// The configuration refuses the proposal for this reason.
-    Unusable(String),
-    Differs,
+    /// The rows cannot be used for this reason, so a person has to say how a payment is written.
+    NotLearned(String),
     /// It has passed its rehearsal, and nobody has turned it on.
     NotChosen,
 }
@@ -41,11 +32,12 @@ impl Off {
             return Some(Self::NotKnown(why.to_owned()));
         }
         if !draft.undecided.is_empty() {
-            return Some(Self::Undecided);
+            return Some(Self::Undecided("the mapping is undecided"));
         }
         let payments = draft.proposed_mapping().payments?;
         let paid = payments.field_mapping_for_role("succeeded");
-        paid.is_none().then_some(Self::NoPaidState)
+        paid.is_none()
+            .then_some(Self::Undecided("nothing shows which payments are paid"))
     }
 
     /// Returns why a sample proves nothing either way.
@@ -69,33 +61,13 @@ impl Off {
         })
     }
 
-    /// The tables that the service writes and the proposal does not.
-    pub(super) fn left_out(&self) -> &[String] {
-        if let Self::OtherTables(tables) = self {
-            return tables;
-        }
-        &[]
-    }
-
     /// A phrase that follows "because".
     pub fn reason(&self) -> String {
         match self {
             Self::Postponed => "you have not set it up yet".to_owned(),
             Self::NoProvider => "nothing can be looked up without a provider".to_owned(),
-            Self::NoPaidState => "nothing shows which payments are paid".to_owned(),
-            Self::Undecided => "the mapping is undecided".to_owned(),
-            Self::NoFailure => "no row shows a failure, and nobody has named its status".to_owned(),
-            Self::NoRow => "a stuck payment has no row that could be updated".to_owned(),
-            Self::NoExample => "no paid payment shows what your service writes".to_owned(),
-            Self::NotKnown(why) => why.clone(),
-            Self::OtherTables(tables) => format!(
-                "your service also writes {} when it finishes a payment",
-                tables.join(", ")
-            ),
-            Self::NotCompared(tables) => format!("{} could not be compared", tables.join(", ")),
-            Self::Unproven(guesses) => format!("your rows do not prove {}", guesses.join(", ")),
-            Self::Unusable(why) => format!("the proposal cannot be used: {why}"),
-            Self::Differs => "no step passed the rehearsal".to_owned(),
+            Self::Undecided(why) => (*why).to_owned(),
+            Self::NotKnown(why) | Self::NotLearned(why) => why.clone(),
             Self::NotChosen => "you have not turned it on".to_owned(),
         }
     }
@@ -105,21 +77,16 @@ impl Off {
         match self {
             Self::Postponed => ("unstuck init", "when you want to set up resuming"),
             Self::NoProvider => ("unstuck init", "after you uncomment the provider section"),
-            Self::NoPaidState | Self::Undecided | Self::NoFailure | Self::Unproven(_) => {
-                ("unstuck init", "it asks for that")
-            }
+            Self::Undecided(_) => (
+                "unstuck init",
+                "in a terminal, where it asks what your rows do not show",
+            ),
             Self::NotKnown(_) => ("unstuck init", "to try again"),
-            Self::NoExample => ("unstuck init", "after your service has finished a payment"),
-            Self::NotCompared(_) => ("unstuck init", "once it can read them, or to dismiss them"),
+            Self::NotLearned(_) => (
+                "unstuck init --finish",
+                "in a terminal, to finish payments with your own SQL or command",
+            ),
             Self::NotChosen => ("unstuck init --finish", "to turn resuming on"),
-            Self::NoRow | Self::OtherTables(_) => (
-                "unstuck resume --all",
-                "it lists what your application has to finish",
-            ),
-            Self::Unusable(_) | Self::Differs => (
-                "unstuck rehearse",
-                "after you complete the commented [finish] in the file",
-            ),
         }
     }
 }

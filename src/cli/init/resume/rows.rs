@@ -1,22 +1,32 @@
 //! Learns a step of `[finish]` that writes the service's rows.
 
+use discover::write::finish::Trial;
 use discover::{Candidate, Change};
 use mapping::{ColumnRoleSource, Relation};
-use rehearsal::history::PaymentOperationRowKind::{self, Payment, Record};
+use rehearsal::history::PaymentOperationRowKind::Payment;
 use rehearsal::history::RehearsedRecoveryStep::{self, Adopt};
+use rehearsal::report::RehearsalDifference;
 
 use super::{Chooser, Off, print_doubts, rehearse_config, with_paid_statuses};
-use crate::cli::init::ask::{finish as ask, parse_yes_or_no};
+use crate::cli::init::ask::parse_yes_or_no;
 use crate::cli::init::show::format_mapped_field_source;
 
 const WHICH_FAILURE: &str = "No row shows a failed payment. Which status does your service give one? A resume writes it \
     to end a payment that was declined or never charged. Type it as your code has it.";
 
+const NO_FAILURE: Off = Off::Undecided("no row shows a failure, and nobody has named its status");
+
+const ACCEPT_DIFFERENCES: &str =
+    "Accept these differences? Every plan will then name them for the approver.";
+
 impl Chooser<'_, '_, '_, '_> {
-    /// Adds a step to the chosen ones if it is proven or answered, and passes its rehearsal.
+    /// Adds a step to the chosen ones: the rows that it has learned, or else what a person writes.
     pub(super) async fn add_step(&mut self, step: RehearsedRecoveryStep) -> Result<(), Off> {
         let before = self.draft.clone();
-        let added = Box::pin(self.try_step(step)).await;
+        let mut added = Box::pin(self.try_rows(step)).await;
+        if let Err(why @ Off::NotLearned(_)) = added {
+            added = Box::pin(self.ask_for_own_way(step, why)).await;
+        }
         if added.is_err() {
             // A typed status counts only together with the step that writes it.
             *self.draft = before;
@@ -24,13 +34,14 @@ impl Chooser<'_, '_, '_, '_> {
         added
     }
 
-    async fn try_step(&mut self, step: RehearsedRecoveryStep) -> Result<(), Off> {
+    async fn try_rows(&mut self, step: RehearsedRecoveryStep) -> Result<(), Off> {
+        let not_learned = |why: &str| Err(Off::NotLearned(why.to_owned()));
         // The history lists no columns of a SELECT.
         let payments = self.rehearsal.history.tables.get(&Payment);
         if !self.draft.proposed_mapping().has_writable_payments()
             || payments.is_some_and(|table| table.columns.is_empty())
         {
-            return Err(Off::NoRow);
+            return not_learned("a stuck payment has no row that could be updated");
         }
         if let Some(off) = Off::for_missing_answers(self.rehearsal) {
             return Err(off);
@@ -38,36 +49,55 @@ impl Chooser<'_, '_, '_, '_> {
         if self.proposal.has_example(step) {
             Box::pin(self.settle_other_tables(step)).await?;
         } else if step == Adopt {
-            return Err(Off::NoExample);
+            return not_learned("no paid payment shows what your service writes");
         } else {
             self.ask_for_failed_status()?;
         }
-        // Without a link that works, no answer could turn the step on.
-        let is_linked = self.has_working_link();
-        if is_linked && let Some(answers) = &mut self.answers {
-            let order = self.draft.found.related.order.as_mut();
-            ask::ask_for_open_columns(&mut self.proposal, step, order, answers, self.out);
-        }
         let guesses = self.proposal.guesses(step);
-        if is_linked && !guesses.is_empty() {
-            return Err(Off::Unproven(guesses));
+        if !guesses.is_empty() {
+            return not_learned(&format!("your rows do not prove {}", guesses.join(", ")));
         }
-        let trial = self.proposal.trial(step, &self.draft.schema);
-        let trial = trial.ok_or(Off::Differs)?;
+        let Some(trial) = self.proposal.trial(step, &self.draft.schema) else {
+            return not_learned("your rows do not show what your service writes");
+        };
+        Box::pin(self.rehearse(&trial, step)).await
+    }
+
+    /// Adds a step to the chosen ones if it passes its rehearsal, or if a person accepts the differences.
+    pub(super) async fn rehearse(
+        &mut self,
+        trial: &Trial,
+        step: RehearsedRecoveryStep,
+    ) -> Result<(), Off> {
         let rehearsal = with_paid_statuses(self.rehearsal, self.draft);
         let config = trial.rehearsal(&self.config()?);
         let mut report = rehearse_config(self.draft.setup, config, &rehearsal).await?;
-        let finish = trial.pass(&report);
+        let mut finish = trial.pass(&report);
         // Those of the lookups are printed with the final configuration's rehearsal.
-        report.differences.retain(|one| one.step.is_some());
+        let is_shown = |one: &RehearsalDifference| one.step.is_some() || finish.is_none();
+        report.differences.retain(is_shown);
         if step != Adopt || finish.is_none() {
             report.not_judged.clear();
         }
         report
             .not_judged
             .retain(|note| !note.starts_with("[finish.fail]"));
+        // The advice names lines of a file that is not written yet.
+        for difference in &mut report.differences {
+            difference.fix.clear();
+        }
         print_doubts(&report, self.out);
-        self.chosen.push(finish.ok_or(Off::Differs)?);
+        if let (None, Some(answers)) = (&finish, &mut self.answers) {
+            finish =
+                (trial.despite(&report)).filter(|_| answers.agrees(ACCEPT_DIFFERENCES, self.out));
+        }
+        let why = if report.has_wrong_charge {
+            "the rehearsal found a wrong charge or amount"
+        } else {
+            "the rehearsal differs from your service"
+        };
+        self.chosen
+            .push(finish.ok_or(Off::NotLearned(why.to_owned()))?);
         Ok(())
     }
 
@@ -79,7 +109,7 @@ impl Chooser<'_, '_, '_, '_> {
                 .column(payments.column("status")?)
         });
         let (Some(column), Some(answers)) = (column.cloned(), &mut self.answers) else {
-            return Err(Off::NoFailure);
+            return Err(NO_FAILURE);
         };
         let listed = |role| {
             let list = self.draft.role(Relation::Payments, role);
@@ -102,23 +132,15 @@ impl Chooser<'_, '_, '_, '_> {
             is_free(status) && !status.contains(['{', '}']) && parse_yes_or_no(status).is_none()
         };
         let Some(status) = answers.pick(WHICH_FAILURE, &candidates, is_allowed, self.out) else {
-            return Err(Off::NoFailure);
+            return Err(NO_FAILURE);
         };
+        self.whole.state_failed_status(&column.name, &status);
         self.proposal.state_failed_status(&column.name, &status);
         if !failed.contains(&status) {
             failed.push(status);
         }
         let failed = Change::Set(ColumnRoleSource::Many(failed));
         Ok(self.draft.change(Relation::Payments, "failed", failed)?)
-    }
-
-    fn has_working_link(&self) -> bool {
-        let is_any_with = |kinds: &[PaymentOperationRowKind]| {
-            let mut operations = self.rehearsal.history.operations.iter();
-            operations.any(|operation| kinds.iter().all(|kind| operation.rows.contains_key(kind)))
-        };
-        let lacks_link = self.draft.proposed_mapping().lacks_idempotency_link();
-        !(lacks_link || is_any_with(&[Record])) || is_any_with(&[Record, Payment])
     }
 
     /// Fails if the service writes tables whose rows cannot be learned, unless a person says that a payment can do
@@ -139,12 +161,12 @@ impl Chooser<'_, '_, '_, '_> {
             return if tables.is_empty() {
                 Ok(())
             } else {
-                Err(Off::OtherTables(tables))
+                Err(also_writes(&tables))
             };
         };
         let mut report = match rehearse_config(self.draft.setup, Ok(config), self.rehearsal).await {
             // The values that are still open may be what it lacks.
-            Err(Off::Unusable(_)) => return Ok(()),
+            Err(Off::NotLearned(_)) => return Ok(()),
             report => report?,
         };
         let tables = [report.left_out.as_slice(), &report.not_compared].concat();
@@ -171,9 +193,9 @@ impl Chooser<'_, '_, '_, '_> {
             return Ok(());
         }
         Err(if report.left_out.is_empty() {
-            Off::NotCompared(tables)
+            Off::NotLearned(format!("{} could not be compared", tables.join(", ")))
         } else {
-            Off::OtherTables(report.left_out)
+            also_writes(&report.left_out)
         })
     }
 
@@ -185,4 +207,11 @@ impl Chooser<'_, '_, '_, '_> {
             || history.unmapped_key_stores.contains(table)
             || history.tables.values().any(|mapped| mapped.name == *table)
     }
+}
+
+fn also_writes(tables: &[String]) -> Off {
+    Off::NotLearned(format!(
+        "your service also writes {} when it finishes a payment",
+        tables.join(", ")
+    ))
 }

@@ -11,7 +11,7 @@ use rehearsal::footprint::{Change, Part};
 use serde_json::Value;
 
 use super::template::{ColumnValueTemplateBuilder, ExampleValue, is_word_from_code};
-use super::{ColumnAssignments, Example, ExampleRow, FILL_IN_MARKER};
+use super::{ColumnAssignments, Example, ExampleRow, UNLEARNED};
 use crate::sample::catalogue::CatalogueColumn;
 
 /// The maximum number of events that one finish is taken to write to one table.
@@ -131,7 +131,7 @@ fn event_value<'a>(
     };
     let Some(samples) = examples.iter().map(sample).collect::<Option<Vec<_>>>() else {
         let is_required = !definition.is_nullable && definition.default.is_none();
-        return is_required.then(|| FILL_IN_MARKER.into());
+        return is_required.then(|| UNLEARNED.into());
     };
     let all_are = |wanted: &Value| samples.iter().all(|sample| sample.value == *wanted);
     let is_default = match &definition.default {
@@ -150,7 +150,7 @@ fn event_value<'a>(
         .collect();
     let first = &samples.first()?.value;
     Some(match (column.kind, first) {
-        _ if template != FILL_IN_MARKER => template,
+        _ if template != UNLEARNED => template,
         (Kind::Uuid | Kind::Text, _) if column.is_key && distinct.len() == samples.len() => {
             "{uuid}".into()
         }

@@ -1,6 +1,6 @@
 //! Proposes what paying writes to the order. Only orders that have not changed since their payment prove a value.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use mapping::ColumnRoleSource;
 use rehearsal::changes::is_version_counter_name;
@@ -12,13 +12,12 @@ use vocabulary::{
 };
 
 use super::template::template_for_time_offset;
-use super::{CompletedExampleRows, FILL_IN_MARKER, StepWrites, Target};
-use crate::infer::basis::Candidate;
+use super::{CompletedExampleRows, StepWrites, Target, UNLEARNED};
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
 
 impl CompletedExampleRows<'_> {
-    /// Adds the order's values to a step, and the candidates for each status that is not proven.
+    /// Adds the order's values to a step.
     pub(super) fn propose_order_writes(mut self, step: &mut StepWrites) {
         if self.rows.is_empty() {
             return;
@@ -30,12 +29,6 @@ impl CompletedExampleRows<'_> {
         }
         let values = self.build_column_assignments(|column, _| self.order_value(column));
         step.add(Target::Own(Order), &self.table.written, values);
-        for column in &self.table.columns {
-            if self.is_order_status(column) && self.proven_status(column).is_none() {
-                step.order_statuses
-                    .insert(column.name.clone(), self.status_candidates(column));
-            }
-        }
     }
 
     fn has_unchanged_orders(&self) -> bool {
@@ -60,7 +53,7 @@ impl CompletedExampleRows<'_> {
 
     fn order_value(&self, column: &CatalogueColumn) -> Option<Value> {
         if self.is_order_status(column) {
-            return Some(self.proven_status(column).unwrap_or(FILL_IN_MARKER.into()));
+            return Some(self.proven_status(column).unwrap_or(UNLEARNED.into()));
         }
         let is_time = matches!(
             column.kind(),
@@ -88,7 +81,7 @@ impl CompletedExampleRows<'_> {
         Some(if is_from_payment {
             value
         } else {
-            FILL_IN_MARKER.into()
+            UNLEARNED.into()
         })
     }
 
@@ -144,32 +137,6 @@ impl CompletedExampleRows<'_> {
             self.roles.mapped_values("paid").contains(status) || may_follow_payment(column, status)
         });
         counts
-    }
-
-    fn status_candidates(&self, column: &CatalogueColumn) -> Vec<Candidate> {
-        let counts = self.status_counts(column);
-        let statuses: BTreeSet<String> = declared_statuses(column)
-            .chain(counts.keys().cloned())
-            .collect();
-        statuses
-            .into_iter()
-            .map(|status| {
-                let moved = self.rows.iter().filter(|(example, order)| {
-                    example.operation.order_since == OrderSincePayment::MovedOn
-                        && row::column_text(order, &column.name).as_ref() == Some(&status)
-                });
-                let since = match moved.count() {
-                    0 => String::new(),
-                    moved => format!(", {moved} changed after the payment"),
-                };
-                let evidence = format!(
-                    "{} of {} paid orders{since}",
-                    counts.get(&status).unwrap_or(&0),
-                    self.rows.len()
-                );
-                Candidate::new(status, evidence)
-            })
-            .collect()
     }
 }
 

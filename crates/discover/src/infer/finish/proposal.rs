@@ -1,16 +1,14 @@
-//! The values that are proposed for `[finish]`, and a person's answers about those that no rule gives.
+//! The values that are proposed for `[finish]`.
 
 use std::collections::BTreeMap;
 
 use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep};
 use serde_json::Value;
-use vocabulary::names_fulfilment;
 
-use crate::Candidate;
 use crate::sample::row;
 
-/// Stands for a value that no rule gives. It is no valid placeholder, so a configuration that has it is refused.
-pub(crate) const FILL_IN_MARKER: &str = "{FILL_IN}";
+/// Stands for a value that no rule gives. A row that has it is never written to the configuration.
+pub(crate) const UNLEARNED: &str = "{unlearned}";
 
 /// The values of one row with their columns' names, in the order of the table's columns.
 pub(crate) type ColumnAssignments = Vec<(String, Value)>;
@@ -19,8 +17,6 @@ pub(crate) type ColumnAssignments = Vec<(String, Value)>;
 #[derive(Debug, Clone)]
 pub struct ProposedResumeWrites {
     pub(crate) steps: BTreeMap<RehearsedRecoveryStep, StepWrites>,
-    /// The columns, as `TABLE.COLUMN`, in which a person lets a resume differ from the sampled rows.
-    pub(crate) accepted: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -30,8 +26,6 @@ pub(crate) struct StepWrites {
     /// Whether a person has named the status that this step writes, because no row shows it.
     pub is_stated: bool,
     pub rows: Vec<RowWrite>,
-    /// The candidates for each status column of the order whose value is not proven.
-    pub order_statuses: BTreeMap<String, Vec<Candidate>>,
     /// The guessed roles of the mapping, such as `payments.order_id`, that decide where or what this step writes, and that
     /// no rehearsal can test.
     pub guessed_roles: Vec<String>,
@@ -51,23 +45,8 @@ pub(crate) enum Target {
     Insert(String),
 }
 
-/// A column that the service sets to a value that no rule gives.
-#[derive(Debug, Clone)]
-pub struct OpenColumn {
-    pub step: RehearsedRecoveryStep,
-    pub table: String,
-    pub name: String,
-    /// What paid orders have in it, if it is a status of the order.
-    pub order_statuses: Option<Vec<Candidate>>,
-}
-
-pub enum ColumnAnswer {
-    Write(Value),
-    Keep,
-}
-
-fn is_open(value: &Value) -> bool {
-    value.to_string().contains(FILL_IN_MARKER)
+pub(crate) fn is_unlearned(value: &Value) -> bool {
+    value.to_string().contains(UNLEARNED)
 }
 
 impl ProposedResumeWrites {
@@ -90,31 +69,13 @@ impl ProposedResumeWrites {
 
     /// Names the columns and roles without which a step cannot be turned on.
     pub fn guesses(&self, step: RehearsedRecoveryStep) -> Vec<String> {
-        let writes = self.steps.get(&step).into_iter();
-        self.open_columns(step)
-            .map(|column| format!("{}.{}", column.table, column.name))
-            .chain(writes.flat_map(|writes| writes.guessed_roles.clone()))
-            .collect()
-    }
-
-    pub fn next_open_column(&self, step: RehearsedRecoveryStep) -> Option<OpenColumn> {
-        self.open_columns(step).next()
-    }
-
-    fn open_columns(&self, step: RehearsedRecoveryStep) -> impl Iterator<Item = OpenColumn> {
-        self.steps.get(&step).into_iter().flat_map(move |writes| {
-            writes.open_cells().map(move |(row, name)| OpenColumn {
-                step,
-                table: row.table.clone(),
-                name: name.clone(),
-                order_statuses: match row.target {
-                    Target::Own(PaymentOperationRowKind::Order) => {
-                        writes.order_statuses.get(name).cloned()
-                    }
-                    Target::Own(_) | Target::Insert(_) => None,
-                },
-            })
-        })
+        let Some(writes) = self.steps.get(&step) else {
+            return Vec::new();
+        };
+        let columns = writes
+            .open_cells()
+            .map(|(row, name)| format!("{}.{name}", row.table));
+        columns.chain(writes.guessed_roles.clone()).collect()
     }
 
     /// Leaves out the new rows of each table that has a value which cannot be learned, such as a stored webhook's body.
@@ -152,36 +113,11 @@ impl ProposedResumeWrites {
             }
         }
     }
+}
 
-    /// A value holds for the column's own step. A column that is kept is kept by both.
-    pub fn answer(&mut self, column: &OpenColumn, answer: &ColumnAnswer) {
-        // The rehearsal objects to a status such as `fulfilled`, which a person has now vouched for.
-        let may_differ = match answer {
-            ColumnAnswer::Write(value) => value.as_str().is_some_and(names_fulfilment),
-            ColumnAnswer::Keep => true,
-        };
-        if may_differ {
-            self.accepted
-                .push(format!("{}.{}", column.table, column.name));
-        }
-        for (step, writes) in &mut self.steps {
-            for row in writes
-                .rows
-                .iter_mut()
-                .filter(|row| row.table == column.table)
-            {
-                row.values.retain_mut(|(name, value)| match answer {
-                    _ if *name != column.name || !is_open(value) => true,
-                    ColumnAnswer::Keep => false,
-                    ColumnAnswer::Write(typed) => {
-                        if *step == column.step {
-                            value.clone_from(typed);
-                        }
-                        true
-                    }
-                });
-            }
-        }
+impl RowWrite {
+    pub fn has_unlearned_value(&self) -> bool {
+        self.values.iter().any(|(_, value)| is_unlearned(value))
     }
 }
 
@@ -201,12 +137,12 @@ impl StepWrites {
 
     fn open_cells(&self) -> impl Iterator<Item = (&RowWrite, &String)> {
         self.rows.iter().flat_map(|row| {
-            let open = row.values.iter().filter(|(_, value)| is_open(value));
+            let open = row.values.iter().filter(|(_, value)| is_unlearned(value));
             open.map(move |(name, _)| (row, name))
         })
     }
 
-    /// Whether every part of the step is proven or answered.
+    /// Whether every part of the step is proven.
     pub fn is_complete(&self) -> bool {
         (self.has_example || self.is_stated)
             && self.rows.iter().any(|row| !row.values.is_empty())
@@ -218,7 +154,7 @@ impl StepWrites {
         let mut known = self.clone();
         known.guessed_roles.clear();
         for row in &mut known.rows {
-            row.values.retain(|(_, value)| !is_open(value));
+            row.values.retain(|(_, value)| !is_unlearned(value));
         }
         known
     }

@@ -23,7 +23,7 @@ fn expression_sql_text(value: &Value) -> Option<&str> {
 }
 
 /// Converts a value that a resume writes into SQL that can be passed as an argument to `jsonb_build_object`.
-pub(super) fn jsonb_argument_sql(value: &Value) -> String {
+pub(crate) fn jsonb_argument_sql(value: &Value) -> String {
     if let Some(sql) = expression_sql_text(value) {
         return format!("({sql})");
     }

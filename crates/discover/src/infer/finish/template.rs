@@ -2,7 +2,7 @@
 //!
 //! A value becomes a placeholder when it equals the same fact, such as the charge's id, in every example. It is copied
 //! only when all examples agree on it and it consists of payment terms or protocol text. Anything else may be a customer's data
-//! and becomes [`FILL_IN_MARKER`].
+//! and becomes [`UNLEARNED`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use vocabulary::{Topic, conventional_state, mentions, split_name_into_words};
@@ -19,7 +19,7 @@ use rehearsal::value::{
 use serde_json::value::Index;
 use serde_json::{Map, Value};
 
-use super::{Example, FILL_IN_MARKER, decline, sql};
+use super::{Example, UNLEARNED, decline, sql};
 use crate::DiscoveredDatabase;
 use crate::sample::catalogue::{CatalogueColumn, ColumnTypeKind};
 use crate::sample::row;
@@ -146,7 +146,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             ColumnTypeKind::Instant | ColumnTypeKind::LocalTime
         ) {
             let is_expiry = mentions(&column.name, &[Topic::Expiry]);
-            let fallback = if is_expiry { FILL_IN_MARKER } else { "{now}" };
+            let fallback = if is_expiry { UNLEARNED } else { "{now}" };
             return template_for_time_offset(samples).unwrap_or(fallback.into());
         }
         let path = [column.name.as_str()];
@@ -156,7 +156,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             && is_word_from_code(words)
         {
             if column.required {
-                return FILL_IN_MARKER.into();
+                return UNLEARNED.into();
             }
             return decline::only_for_declines(words, "NULL");
         }
@@ -179,7 +179,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         samples: &[ExampleValue<'_>],
     ) -> Value {
         if !keys.keys().all(|key| row::is_field_name(key)) {
-            return FILL_IN_MARKER.into();
+            return UNLEARNED.into();
         }
         let field = |(key, change): (&String, &ColumnChangeOnCompletion)| {
             let samples = members(&decoded(samples), key);
@@ -200,7 +200,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
     /// `path` is the column's name followed by the JSON keys that lead to the field.
     fn template_for_value(&self, path: &[&str], samples: &[ExampleValue<'_>]) -> Value {
         let Some(first) = samples.first() else {
-            return FILL_IN_MARKER.into();
+            return UNLEARNED.into();
         };
         if let Some(fields) = first.value.as_object() {
             return self.template_for_object(path, fields, samples);
@@ -227,7 +227,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
             .or_else(|| self.shared_value_if_safe_to_copy(path, samples))
             .or_else(|| self.template_around_id(path, samples))
             .or_else(|| new_uuid_placeholder(path, samples))
-            .unwrap_or(FILL_IN_MARKER.into())
+            .unwrap_or(UNLEARNED.into())
     }
 
     /// Returns the template for a JSON array, which must have the same length in every example.
@@ -240,7 +240,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         let has_length =
             |sample: &ExampleValue<'_>| sample.value.as_array().map(Vec::len) == Some(length);
         if !samples.iter().all(has_length) {
-            return FILL_IN_MARKER.into();
+            return UNLEARNED.into();
         }
         let item = |nth| self.template_for_value(path, &members(samples, nth));
         Value::Array((0..length).map(item).collect())
@@ -253,7 +253,7 @@ impl<'a> ColumnValueTemplateBuilder<'a> {
         samples: &[ExampleValue<'_>],
     ) -> Value {
         if path.len() > MAX_JSON_DEPTH || !fields.keys().all(|key| row::is_field_name(key)) {
-            return FILL_IN_MARKER.into();
+            return UNLEARNED.into();
         }
         let field = |key: &String| {
             let inner = members(samples, key);

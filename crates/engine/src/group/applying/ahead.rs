@@ -90,6 +90,9 @@ pub(super) async fn read_rows(session: &OperatorSession, steps: &[&SavedPlanStep
         if let Some(order) = &step.named_order {
             session.store.remember_order_id(&step.id, order.clone());
         }
+        if let Some(payment) = &step.tied_payment {
+            session.store.remember_payment_id(&step.id, payment.clone());
+        }
         ids.push(step.id.clone());
     }
     session.read_records(&ids).await

@@ -1,6 +1,6 @@
 //! Gives the charges that a lookup found only by amount and time the ids of the rows whose keys made them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use payments::evidence::{ChargeMatchBasis, LookupOutcome, ObservedCharge};
 use payments::ids::{PaymentId, ProviderRef};
@@ -10,6 +10,13 @@ use reconcile::AccountCharge;
 use super::{BatchLookup, OrderCharges, Subject};
 use crate::lookup::request_keys::{KeyTie, KeyTies, can_tie, find_ties, is_unlinked};
 
+impl Subject<'_> {
+    fn asks_for_key_of(&self, charge: &ObservedCharge) -> bool {
+        charge.is_matched_only_by_amount_and_time()
+            || (self.own.needs_request_key && charge.provider_key.is_none())
+    }
+}
+
 impl BatchLookup<'_> {
     pub(super) async fn tie_by_request_keys<'q>(
         &self,
@@ -18,7 +25,7 @@ impl BatchLookup<'_> {
         let mut charges = Vec::new();
         for order in &all {
             let listed = (order.evidence.charges().iter())
-                .filter(|charge| charge.is_matched_only_by_amount_and_time());
+                .filter(|charge| order.subject.asks_for_key_of(charge));
             let doubtful = listed.chain(&order.unlinked_declines);
             charges.extend(doubtful.map(|charge| (&order.subject, charge)));
         }
@@ -34,7 +41,7 @@ impl BatchLookup<'_> {
         let mut own = Vec::new();
         if let LookupOutcome::Found { observed, .. } = &mut order.evidence.outcome {
             for charge in observed {
-                if charge.is_matched_only_by_amount_and_time()
+                if subject.asks_for_key_of(charge)
                     && let Some(tie) = ties.get(&charge.provider_ref)
                 {
                     if self.is_own(tie, subject) {
@@ -70,11 +77,14 @@ impl BatchLookup<'_> {
         charges: Vec<(&Subject<'_>, &ObservedCharge)>,
     ) -> KeyTies {
         let mut unlinked: BTreeMap<ProviderRef, AccountCharge> = BTreeMap::new();
-        for (subject, charge) in charges
-            .into_iter()
-            .filter(|(_, charge)| is_unlinked(charge))
-        {
+        let mut always_asked = BTreeSet::new();
+        for (subject, charge) in charges {
             let id = charge.provider_ref.clone();
+            if subject.own.needs_request_key && charge.provider_key.is_none() {
+                always_asked.insert(id.clone());
+            } else if !is_unlinked(charge) {
+                continue;
+            }
             unlinked.entry(id).or_insert_with(|| AccountCharge {
                 charge: charge.clone(),
                 account: subject.sent.account.clone(),
@@ -94,7 +104,9 @@ impl BatchLookup<'_> {
             return KeyTies::new();
         }
         for charge in attributed.iter().filter(|charge| !is_unlinked(charge)) {
-            unlinked.remove(&charge.provider_ref);
+            if !always_asked.contains(&charge.provider_ref) {
+                unlinked.remove(&charge.provider_ref);
+            }
         }
         let unlinked: Vec<AccountCharge> = unlinked.into_values().collect();
         find_ties(self.account, &unlinked, self.mode.freshness).await

@@ -10,6 +10,7 @@ use monitor::store_error::StoreError;
 use rehearsal::history::{PaymentOperationRowKind, RehearsedRecoveryStep, SampledRow};
 use rehearsal::writes::{
     ColumnValuesToWrite, PlannedRecoveryWrites, PlannedRow, PlannedValueKind, PlannedWriteTarget,
+    WrittenBy,
 };
 
 /// What the configuration says about the writes that a rehearsal compares.
@@ -54,6 +55,18 @@ impl PgStore {
             .map(|statement| statement.table)
             .filter(|table| statements.iter().all(|rehearsed| rehearsed.table != *table))
             .collect();
+        if let Some(sql) = schema.own_sql(written) {
+            planned
+                .also_updated
+                .extend(sql.written_tables().map(str::to_owned));
+            planned.written_by = if sql.is_plain() {
+                WrittenBy::PlainSql
+            } else {
+                WrittenBy::OpaqueCode
+            };
+        } else if schema.mapping().command(written).is_some() {
+            planned.written_by = WrittenBy::OpaqueCode;
+        }
         // History does not say which state a payment was in before its finish, so the usual one is rehearsed.
         let usual = ["open", "unknown", "created"]
             .into_iter()
@@ -119,12 +132,8 @@ impl PgStore {
             obstacle: schema
                 .why_finish_is_ignored()
                 .map(|obstacle| obstacle.to_string()),
-            has_writes: [
-                finish::DirectWriteAction::Adopt,
-                finish::DirectWriteAction::Fail,
-            ]
-            .iter()
-            .any(|step| !finish::direct_write_statements(schema, *step).is_empty()),
+            has_writes: (finish::DirectWriteAction::OUTCOMES.iter())
+                .any(|step| schema.writes_step(*step)),
             ignored_tables: mapping.ignored_tables.clone(),
             accepted_differences: mapping.accepted_differences.clone(),
         })
