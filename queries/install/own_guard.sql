@@ -69,21 +69,26 @@ DECLARE
   updated  oid[];
   hidden   text;
 BEGIN
+  WITH held AS MATERIALIZED (
+    SELECT l.relation, l.mode FROM pg_catalog.pg_locks l
+    WHERE l.pid = pg_catalog.pg_backend_pid() AND l.locktype = 'relation' AND l.relation = ANY (p_tables)
+  )
   SELECT pg_catalog.array_agg(l.relation) FILTER (WHERE l.mode = 'RowExclusiveLock'),
     pg_catalog.min(l.relation) FILTER (WHERE l.mode = 'AccessExclusiveLock'),
     pg_catalog.min(l.relation) FILTER (WHERE l.mode = 'RowExclusiveLock' AND c.relkind = 'f'),
-    -- A foreign key takes another lock, and sees every row.
-    pg_catalog.array_agg(l.relation) FILTER (WHERE c.relrowsecurity AND NOT c.relispartition AND l.mode IN ('AccessShareLock', 'RowExclusiveLock')),
+    -- The check of a foreign key locks as FOR UPDATE does, but sees every row.
+    pg_catalog.array_agg(l.relation) FILTER (WHERE c.relrowsecurity AND NOT c.relispartition AND (l.mode <> 'RowShareLock' OR NOT EXISTS (
+      SELECT 1 FROM pg_catalog.pg_constraint k JOIN held w ON w.mode = 'RowExclusiveLock'
+      WHERE k.contype = 'f' AND (w.relation, l.relation) IN ((k.conrelid, k.confrelid), (k.confrelid, k.conrelid))))),
     pg_catalog.array_agg(l.relation) FILTER (WHERE c.relrowsecurity AND l.mode = 'RowExclusiveLock')
   INTO written, emptied, remote, secured, updated
-  FROM pg_catalog.pg_locks l LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation
-  WHERE l.pid = pg_catalog.pg_backend_pid() AND l.locktype = 'relation' AND l.relation = ANY (p_tables);
+  FROM held l LEFT JOIN pg_catalog.pg_class c ON c.oid = l.relation;
   IF secured IS NOT NULL THEN
     hidden := unstuck.team_hidden(secured, updated);
   END IF;
   written := ARRAY(SELECT DISTINCT w.relation FROM pg_catalog.unnest(written) AS w (relation));
   why := CASE
-    WHEN emptied IS NOT NULL THEN pg_catalog.format('truncated, altered or dropped %s. Nothing may be deleted', emptied::pg_catalog.regclass)
+    WHEN emptied IS NOT NULL THEN pg_catalog.format('truncated, altered, dropped or locked all of %s. Nothing may be deleted', emptied::pg_catalog.regclass)
     WHEN remote IS NOT NULL THEN pg_catalog.format('wrote to the foreign table %s, whose rows cannot be counted. Use a command', remote::pg_catalog.regclass)
     WHEN hidden IS NOT NULL THEN pg_catalog.format('used %s, where row security may hide rows. For each of these tables, have its owner run: '
       'CREATE POLICY unstuck_own_sql ON name TO unstuck_sql USING (true)', hidden)
@@ -110,13 +115,15 @@ AS $body$
     GROUP BY b.relation
   ),
   named AS (
-    SELECT s.kind, s.relation, s.written AS direct, pg_catalog.count(*) OVER (PARTITION BY s.kind, s.relation) AS statements
+    SELECT s.kind, s.relation, s.written AS direct, pg_catalog.count(*) FILTER (WHERE s.written IS NULL) OVER same AS statements,
+      coalesce(pg_catalog.sum(s.written) OVER same, 0) AS outermost
     FROM pg_catalog.jsonb_to_recordset(p_ran -> 'writes') AS s (kind text, relation oid, written bigint)
+    WINDOW same AS (PARTITION BY s.kind, s.relation)
   ),
   -- The server tells only the rows of the outermost command. Those inside WITH are taken from the counts of their table.
   counted AS (
     SELECT n.kind, n.relation, CASE WHEN n.direct IS NULL THEN n.statements ELSE 1 END AS most,
-      coalesce(n.direct, CASE n.kind WHEN 'INSERT' THEN w.inserted + w.updated ELSE w.updated + w.deleted END, 0) AS count
+      coalesce(n.direct, CASE n.kind WHEN 'INSERT' THEN w.inserted + w.updated ELSE w.updated + w.deleted END - n.outermost, 0) AS count
     FROM named n LEFT JOIN written w ON w.relation = unstuck.counted_table(n.relation, p_own_before)
   ),
   wrong AS (
@@ -192,17 +199,21 @@ BEGIN
 END
 $body$;
 
--- Says why a statement failed. The server's message is passed on only if it names objects, because others may quote a customer's data.
+-- Says why a statement failed. The server's message is passed on only if it names objects. One from inside a function may quote a
+-- customer's data, whatever its SQLSTATE.
 CREATE OR REPLACE FUNCTION unstuck.failure_of_statement(p_state text, p_message text, p_stack text, p_table text, p_constraint text) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT coalesce('failed in your function ' || (pg_catalog.regexp_match(p_stack, '^PL/pgSQL \S+ (?!unstuck[.])(\S+[(].*?[)])', 'n'))[1], 'failed') || CASE
-    WHEN p_state = '42501' THEN pg_catalog.format(': %s. It runs as unstuck_sql, which may delete nothing. If the table is new, run unstuck install --apply', p_message)
-    WHEN pg_catalog.starts_with(p_state, '42') THEN ': ' || p_message
+  SELECT coalesce('failed in your function ' || f.name, 'failed') || CASE
+    WHEN p_state = '42501' AND (f.name IS NULL OR p_message ~ '^permission denied for (table|view|schema|sequence|function) ')
+      THEN pg_catalog.format(': %s. It runs as unstuck_sql, which may delete nothing. If that object is new, run unstuck install --apply', p_message)
+    WHEN pg_catalog.starts_with(p_state, '42') AND f.name IS NULL THEN ': ' || p_message
+    WHEN p_state IN ('42P01', '42883') THEN ': it names a table or a function that is not on the search path of unstuck_sql'
     WHEN pg_catalog.starts_with(p_state, '23') THEN pg_catalog.format(': the constraint %s of %s rejected it', coalesce(nullif(p_constraint, ''), 'NOT NULL'), coalesce(nullif(p_table, ''), 'a type'))
     WHEN pg_catalog.starts_with(p_state, '22') THEN pg_catalog.format(': a value does not fit its type (SQLSTATE %s)', p_state)
     ELSE pg_catalog.format(' with SQLSTATE %s', p_state)
   END
+  FROM (SELECT (pg_catalog.regexp_match(p_stack, '^PL/pgSQL \S+ (?!unstuck[.])(\S+[(].*?[)])', 'n'))[1] AS name) f
 $body$;
 
 -- Writes a step's rows, and then runs its SQL if the payment's state changes. `written` says how many rows each table got.

@@ -41,7 +41,8 @@ $role$;
 DO $rights$
 DECLARE
   mapped  pg_catalog.regclass[] := {mapped tables};
-  named   text[] := {names in the SQL};
+  named   text[] := {schemas in the SQL};
+  called  text[] := {functions in the SQL};
   homes   text[] := ARRAY(SELECT DISTINCT n.nspname::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY (mapped));
   path    text[];
   schemas pg_catalog.oid[];
@@ -74,8 +75,10 @@ BEGIN
       FROM pg_catalog.pg_class c WHERE c.relnamespace = ANY (schemas) AND c.relkind IN ('r', 'p', 'v', 'm', 'f', 'S')
       UNION ALL
       SELECT f.tableoid, f.oid, f.proowner, pg_catalog.format('EXECUTE ON ROUTINE %s', f.oid::pg_catalog.regprocedure)
-      FROM pg_catalog.pg_proc f
-      WHERE f.pronamespace = ANY (schemas) AND (NOT f.prosecdef OR f.proname = ANY (named)) AND NOT pg_catalog.has_function_privilege('unstuck_sql', f.oid, 'EXECUTE')
+      FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace
+      WHERE n.oid = ANY (schemas)
+        AND (NOT f.prosecdef OR n.nspname || '.' || f.proname = ANY (called) OR (f.proname = ANY (called) AND n.nspname = ANY (path)))
+        AND NOT pg_catalog.has_function_privilege('unstuck_sql', f.oid, 'EXECUTE')
     ) x
     WHERE pg_catalog.pg_has_role(x.owner, 'USAGE')
       AND NOT EXISTS (SELECT 1 FROM pg_catalog.pg_depend d WHERE d.classid = x.tableoid AND d.objid = x.oid AND d.deptype = 'e')

@@ -336,10 +336,13 @@ pub(super) async fn apply(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
         kind.banner_label()
     ));
-    if let Some([schemas, path]) = install::places_of_own_sql(options).await {
+    if let Some([schemas, path, functions]) = install::places_of_own_sql(options).await {
         out.print_line(&format!(
             "Your SQL runs as unstuck_sql{suffix}, {RIGHTS_OF_SQL}. Those schemas are {schemas}, and its search path is {path}."
         ));
+        if !functions.is_empty() {
+            out.print_line(&format!("It may also call these functions, which run with their owner's rights: {functions}."));
+        }
     }
     if !suffix.is_empty() {
         out.print_line(&format!(

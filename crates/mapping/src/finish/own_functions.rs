@@ -51,13 +51,16 @@ impl Schema {
         let tables = (self.mapping.tables.keys())
             .map(|relation| self.qualified_table_name(*relation))
             .filter(|name| !name.is_empty());
-        let names = self.all_own_sql().flat_map(|(_, sql)| sql.names.clone());
-        // A name with a dollar sign could end the quotes of the script's block.
-        let names = names.filter(|name| !name.contains('$'));
+        let named = |names: fn(&OwnSql) -> &Vec<String>| {
+            let all = self.all_own_sql().flat_map(|(_, sql)| names(sql).clone());
+            // A name with a dollar sign could end the quotes of the script's block.
+            list(all.filter(|name| !name.contains('$')).collect())
+        };
         Some(
             library::install_script_parts(&["own_role"])
                 .replace("{mapped tables}", &list(tables.collect()))
-                .replace("{names in the SQL}", &list(names.collect())),
+                .replace("{schemas in the SQL}", &named(|sql| &sql.schemas))
+                .replace("{functions in the SQL}", &named(|sql| &sql.functions)),
         )
     }
 }

@@ -19,8 +19,10 @@ pub struct OwnSql {
     /// The text as the team wrote it, which plans show.
     pub text: String,
     pub(super) statements: Vec<OwnStatement>,
-    /// The names that stand before a period or a parenthesis. Some of them are schemas or functions.
-    pub(super) names: Vec<String>,
+    /// The schemas with which it names tables and functions.
+    pub(super) schemas: Vec<String>,
+    /// The functions that it may call, as `name` or `schema.name`. Keywords that a parenthesis follows are among them.
+    pub(super) functions: Vec<String>,
     /// The placeholders that stand alone in quotes, where they are plain text.
     pub(super) quoted_placeholders: Vec<String>,
 }
@@ -78,9 +80,7 @@ impl OwnSql {
             ));
         }
         let words: Vec<&Lexeme<'_>> = all.iter().filter(|one| !one.is_blank()).collect();
-        let names = words.array_windows().filter_map(|[name, next]| {
-            matches!(next.token, Token::Period | Token::LParen).then(|| name.identifier())?
-        });
+        let (schemas, functions) = schemas_and_functions(&words);
         let quoted_placeholders = words.iter().filter_map(|word| {
             let name = word.text.strip_prefix("'{")?.strip_suffix("}'")?;
             name.parse::<Placeholder>().ok()?;
@@ -88,7 +88,8 @@ impl OwnSql {
         });
         Ok(Self {
             statements,
-            names: names.collect(),
+            schemas,
+            functions,
             quoted_placeholders: quoted_placeholders.collect(),
             text: text.clone(),
         })
@@ -123,6 +124,36 @@ impl OwnSql {
     fn writes(&self) -> impl Iterator<Item = &OwnWrite> {
         self.statements.iter().flat_map(|own| &own.writes)
     }
+}
+
+/// These names get rights, so an alias must not count as a schema, nor the table of an INSERT as a function.
+fn schemas_and_functions(words: &[&Lexeme<'_>]) -> (Vec<String>, Vec<String>) {
+    let (mut schemas, mut functions) = (Vec::new(), Vec::new());
+    let mut rest = words;
+    while let [before, after @ ..] = rest {
+        rest = after;
+        let (schema, name, next) = match after {
+            _ if before.token == Token::Period => continue,
+            [schema, period, name, next @ ..] if period.token == Token::Period => {
+                (schema.identifier(), name, next)
+            }
+            [name, next @ ..] => (None, name, next),
+            [] => continue,
+        };
+        let is_call = next.first().is_some_and(|one| one.token == Token::LParen)
+            && !before.is_any(&["into", "with", "as"]);
+        if is_call && let Some(name) = name.identifier() {
+            functions.push(
+                schema
+                    .as_ref()
+                    .map_or_else(|| name.clone(), |schema| format!("{schema}.{name}")),
+            );
+        }
+        if is_call || before.is_any(&["from", "join", "into", "update", "only"]) {
+            schemas.extend(schema);
+        }
+    }
+    (schemas, functions)
 }
 
 fn bare_table_name(written: &str) -> String {
@@ -297,7 +328,7 @@ impl Lexeme<'_> {
         let Token::Whitespace(Whitespace::SingleLineComment { comment, .. }) = &self.token else {
             return false;
         };
-        comment.trim().to_lowercase().starts_with(ANY_ROWS_COMMENT)
+        comment.trim().eq_ignore_ascii_case(ANY_ROWS_COMMENT)
     }
 
     /// Returns a name as PostgreSQL's catalogue has it.

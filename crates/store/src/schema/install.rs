@@ -157,7 +157,7 @@ pub fn install_script_for_schema(schema: &Schema) -> SchemaInstallScript {
         } else {
             &[]
         }),
-        fixed(&["own_reset"]).replace("{has sql}", &schema.has_own_sql().to_string()),
+        fixed(&["own_reset"]),
         generated.grant_privileges_sql(),
         generated.create_functions_sql(),
         fixed(&[
@@ -286,12 +286,15 @@ pub async fn stored_last_send_after(options: &StoreOptions) -> Option<Seconds> {
     Some(Seconds(seconds.try_into().ok()?))
 }
 
-/// Returns the schemas that a team's SQL may write to, and its search path. Returns `None` if no SQL is installed.
-pub async fn places_of_own_sql(options: &StoreOptions) -> Option<[String; 2]> {
+/// Returns the schemas that a team's SQL may write to, its search path, and the functions with their owner's rights that
+/// it was granted. Returns `None` if no SQL is installed.
+pub async fn places_of_own_sql(options: &StoreOptions) -> Option<[String; 3]> {
     const PLACES_SQL: &str = "SELECT ARRAY[ \
         (SELECT string_agg(DISTINCT c.relnamespace::regnamespace::text, ', ') FROM pg_catalog.pg_class c \
           WHERE c.relkind IN ('r', 'p') AND has_table_privilege(f.proowner, c.oid, 'INSERT')), \
-        (SELECT substring(s FROM '^search_path=(.*)') FROM unnest(f.proconfig) AS s WHERE s LIKE 'search\\_path=%')] \
+        (SELECT substring(s FROM '^search_path=(.*)') FROM unnest(f.proconfig) AS s WHERE s LIKE 'search\\_path=%'), \
+        (SELECT coalesce(string_agg(d.oid::regprocedure::text, ', '), '') FROM pg_catalog.pg_proc d, aclexplode(d.proacl) a \
+          WHERE d.prosecdef AND a.grantee = f.proowner AND d.proowner <> f.proowner)] \
         FROM pg_catalog.pg_proc f WHERE f.oid = to_regproc('unstuck.team_statement')";
     fetch_scalar_as_installer(options, PLACES_SQL).await.ok()
 }

@@ -19,6 +19,9 @@ const LEDGER: &str = "
     CREATE FUNCTION free_holds() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'DELETE FROM shop.holds';
     CREATE FUNCTION drop_holds() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'TRUNCATE shop.holds';
     CREATE FUNCTION pay_all() RETURNS void LANGUAGE sql AS $$ UPDATE shop.charges SET state = 'paid' WHERE state = 'new' $$;
+    CREATE FUNCTION freeze_account() RETURNS void LANGUAGE plpgsql AS $$ BEGIN RAISE insufficient_privilege USING MESSAGE = 'a secret'; END $$;
+    CREATE TABLE limits AS SELECT 1 AS id;
+    ALTER TABLE limits ENABLE ROW LEVEL SECURITY;
     REVOKE EXECUTE ON FUNCTION free_holds, drop_holds FROM PUBLIC;";
 
 const PAID: [&str; 6] = [
@@ -238,6 +241,24 @@ const SLIPS: &[(usize, &str, &str, &str)] = &[
         "deleted from shop.holds",
     ),
     (5, "UPDATE", "SELECT drop_holds(); UPDATE", "truncated"),
+    (
+        5,
+        "UPDATE",
+        "SELECT freeze_account(); UPDATE",
+        "SQLSTATE 42501",
+    ),
+    (
+        5,
+        "UPDATE",
+        "SELECT FROM limits FOR UPDATE; UPDATE",
+        "row security",
+    ),
+    (
+        5,
+        "UPDATE",
+        "WITH u AS (UPDATE accounts SET cents = 1 WHERE false) UPDATE",
+        "wrote 0 rows",
+    ),
     (
         5,
         "UPDATE",

@@ -55,7 +55,7 @@ fn writes_are_found_inside_with_and_not_in_locking_clauses() {
 
 #[test]
 fn any_rows_holds_for_the_statement_below_it_alone() {
-    let text = "-- any rows\nUPDATE a SET n = 1;\nUPDATE b SET n = 1; -- credit\n  --Any rows: the seats\nUPDATE c SET n = 1";
+    let text = "-- any rows\nUPDATE a SET n = 1;\nUPDATE b SET n = 1; -- any rows but these stay\n  --Any rows\nUPDATE c SET n = 1";
     let parsed = OwnSql::parse(text).unwrap();
     let rows: Vec<RowsAllowed> = parsed.statements.iter().map(|own| own.rows).collect();
     assert_eq!(
@@ -97,4 +97,12 @@ fn what_is_not_allowed_is_refused_with_its_number_and_cause() {
         let why = OwnSql::parse(text).unwrap_err();
         assert!(why.contains(message), "{text}: {why}");
     }
+}
+
+#[test]
+fn an_alias_is_no_schema_and_the_table_of_an_insert_no_function() {
+    let text = "INSERT INTO refunds (i) SELECT audit.id FROM shop.payments audit; SELECT Billing.issue(1), book(2)";
+    let parsed = OwnSql::parse(text).unwrap();
+    assert_eq!(parsed.schemas, ["shop", "billing"]);
+    assert_eq!(parsed.functions, ["billing.issue", "book"]);
 }
