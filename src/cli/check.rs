@@ -29,6 +29,7 @@ use monitor::approvals::{
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};
 use monitor::outcomes::RecentOutcomes;
+use monitor::remark::Remark;
 use monitor::situation::SnapshotWithAlarms;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
@@ -85,7 +86,11 @@ pub(crate) async fn preview(
     let snapshot = console
         .observer
         .take_snapshot(SnapshotDetailLevel::Complete);
-    let snapshot = Box::pin(snapshot).await.map(Arc::new);
+    let snapshot = Box::pin(snapshot).await.map(|mut snapshot| {
+        // The review marks each guess on its own line.
+        (snapshot.remarks).retain(|remark| !matches!(remark, Remark::GuessedMapping(_)));
+        Arc::new(snapshot)
+    });
     DatabaseCheckResult::new(None, snapshot, &console.setup)
 }
 

@@ -314,7 +314,7 @@ async fn the_rules_are_checked_on_a_small_select_and_a_large_one_says_that_they_
     shop.execute(old).await;
     assert_shows(
         &shop.place.run(&["rehearse"]),
-        "too large to check the invariants here",
+        "This review skips the invariants",
     );
 }
 

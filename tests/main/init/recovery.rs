@@ -1,10 +1,9 @@
-//! What `init` proposes for resume: the link, the lease, recovery points and the commented-out `[finish]`.
+//! What `init` proposes for resume: the link, the lease and recovery points.
 
 use std::io::Write as _;
 use std::process::Stdio;
 
 use super::finds;
-use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
 use crate::support::generic_provider::Provider;
 use crate::support::http::FULL_SPEED;
@@ -64,7 +63,7 @@ pub(crate) fn init(place: &Place) -> String {
     configuration(place)
 }
 
-/// Runs `init --yes --finish` where resuming stays off, and returns the file with the commented proposal.
+/// Runs `init --yes --finish` where resuming stays off, and returns the file.
 pub(crate) fn proposal(place: &Place) -> String {
     let ran = place.run(&["init", "--yes", "--finish"]);
     assert_eq!(ran.code, 1, "{ran:?}");
@@ -101,7 +100,7 @@ pub(crate) fn assert_has_lines(text: &str, expected: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
+async fn the_link_and_the_lease_are_found_and_no_customer_data_is_copied() {
     let (_database, place) = unmapped_shop(TICKETS).await;
     let text = proposal(&place);
     assert_has_lines(
@@ -112,12 +111,7 @@ async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
         lease_until = "locked_until"
         lease_holder = "locked_by"
         points = { maybe_sent = ["provider_called"], not_sent = ["started"] }
-        # provider_key = { template = "{scope}:{key}" }
-        # idempotency_keys = { state = "finished", recovery_point = "finished", locked_until = "{null}", locked_by = "{null}", http_status = 201, response = { cents = "{amount_minor}", email = "{payment.email}", greeting = "{FILL_IN}", live = false, order = "{order}", payment = { charge = "{ref}", id = "{payment}" }, seats = "{FILL_IN}", self = "/payments/{payment}", status = "paid" }, finished_at = "{now}" }
-        # payments = { status = "paid", psp_reference = "{ref}", card_last4 = "{FILL_IN}", updated_at = "{now}" }
-        # insert.outbox = { id = "{uuid}", aggregate_id = "{payment}", event_type = "payment.succeeded", payload = { order_id = "{order}" } }
-        # idempotency_keys = { state = "finished", recovery_point = "finished", locked_until = "{null}", locked_by = "{null}", http_status = 402, response = { error = { code = "{reason}", message = { sql = "CASE WHEN {reason} IN ('not_charged', 'reversed') THEN {reason} ELSE 'Your card was declined.' END" } } }, finished_at = "{now}" }
-        # payments = { status = "declined", psp_reference = "{ref}", failure_reason = "{reason}", updated_at = "{now}" }"#,
+        # provider_key = { template = "{scope}:{key}" }"#,
     );
     for data in [
         "buyer@", "Quixote", "\"4242", "T-90", "psp_4", "req-", "row 12", "pod-1",
@@ -137,10 +131,7 @@ async fn a_payment_that_is_written_last_is_linked_through_the_response() {
         in_progress = ["STARTED"]
         done = ["REPLIED"]
         unknown = ["ERRORED"]
-        lease = "15m"
-        # idempotency_keys = { status = "REPLIED", response_code = 200, response_body = { orderId = "{order}", paymentId = "{payment}" } }
-        # payments = { account_id = "{scope}", status = "succeeded", gateway_ref = "{ref}" }
-        # idempotency_keys = { status = "REPLIED", response_code = "{FILL_IN}", response_body = "{FILL_IN}" }"#,
+        lease = "15m""#,
     );
 }
 
@@ -190,7 +181,7 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn running_again_does_not_repeat_the_proposal() {
+async fn running_again_changes_nothing() {
     let (_database, place) = unmapped_shop(TOP_UPS).await;
     let first = proposal(&place);
     assert_eq!(proposal(&place), first);
@@ -233,32 +224,4 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
         INSERT INTO payments SELECT g, 100, 'EUR', 'paid', now() FROM generate_series(1, 9) g;
         INSERT INTO idempotency_keys SELECT 'k' || g, 201, jsonb_build_object('shipment_id', g), now() FROM generate_series(1, 9) g";
     finds(tables, "keys.from = none\npayments.record = none").await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them() {
-    let (_database, place) = unmapped_shop(TICKETS).await;
-    let uncommented: String = proposal(&place)
-        .replace(
-            "https://provider.example/api",
-            &with_closed_port("http://127.0.0.1:PORT"),
-        )
-        .lines()
-        .flat_map(|line| [line.strip_prefix('#').unwrap_or(line), "\n"])
-        .collect();
-    let place = place.file("unstuck.toml", &uncommented);
-    let refused = place.run(&["list", "stuck", "--json"]);
-    assert_eq!(refused.code, 3, "{refused:?}");
-    for missing in ["FILL_IN", "late_worker"] {
-        assert!(refused.complained.contains(missing), "{refused:?}");
-    }
-
-    let completed = uncommented
-        .replace("{FILL_IN}", "none")
-        .replace("# late_worker", "late_worker");
-    let place = place.file("unstuck.toml", &completed);
-    let listed = place.run(&["list", "stuck", "--json"]);
-    let answer: serde_json::Value = serde_json::from_str(&listed.output).expect(&listed.complained);
-    assert_eq!(answer["rows"][0]["key"], "req-6", "{listed:?}");
-    assert_eq!(answer["rows"][0]["order"], "T-906");
 }

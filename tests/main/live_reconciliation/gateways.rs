@@ -235,6 +235,42 @@ async fn a_list_that_lacks_a_known_charge_proves_nothing() {
     }
 }
 
+/// The service makes up each reference just before the call and stores it nowhere. The charges name their orders.
+fn paystack(request: &Request) -> Response {
+    let charge = |n: u32| {
+        json!({"id": n, "reference": format!("made-up-{n}"), "status": "success", "amount": 500, "requested_amount": 500,
+        "currency": "EUR", "created_at": hours_ago(9), "paid_at": hours_ago(9), "metadata": {"order_id": format!("ord-{}", n - 700)}})
+    };
+    let page = |data: Value| json!({"status": true, "data": data, "meta": {"pageCount": 1}});
+    let path = request.path.as_str();
+    if let Some(Ok(n)) = path.strip_prefix("/transaction/").map(str::parse) {
+        return (200, json!({"status": true, "data": charge(n)}));
+    }
+    match path {
+        "/transaction" => {
+            let [from, to] = ["from", "to"]
+                .map(|name| request.query.get(name).unwrap().parse::<Instant>().unwrap());
+            let listed = (701..=703).filter(|_| (from..to).contains(&hours_ago(9)));
+            (200, page(listed.map(charge).collect()))
+        }
+        "/refund" | "/dispute" => (200, page(json!([]))),
+        _ => (400, json!({"code": "transaction_not_found"})),
+    }
+}
+
+#[tokio::test]
+async fn charges_that_name_their_rows_are_compared_although_no_search_finds_them() {
+    let rows = [
+        (1, "701", "paid", 9),
+        (2, "702", "paid", 9),
+        (3, "", "failed", 9),
+    ];
+    let mut shop = Shop::open("paystack", &rows, paystack).await;
+    let summary = update(&mut shop.reconciler, 0).await.remove(0);
+    assert_eq!(summary.status, LiveReconciliationStatus::Compared);
+    assert_eq!(findings(&summary), ["703 not_recorded"]);
+}
+
 fn midtrans(request: &Request) -> Response {
     let id = request
         .path

@@ -5,4 +5,6 @@ mod files;
 #[cfg(test)]
 mod report;
 #[cfg(test)]
+mod statements;
+#[cfg(test)]
 mod values;

@@ -387,7 +387,10 @@ impl Comparison {
             return Entry::new(id, "");
         }
         let (stored, linked) = (self.sampled.charges_stored, self.sampled.charges_linked);
-        let evidence = format!("{stored} stored; {linked} charges name their row");
+        let mut evidence = format!("has the ids of {stored} charges");
+        if linked > 0 {
+            evidence += &format!("; {linked} carry an id of yours");
+        }
         Entry::new(id, evidence)
     }
 
@@ -431,7 +434,7 @@ impl Comparison {
         }
         if self.rules.is_none() {
             add(
-                "The tables are too large to check the invariants here. Run unstuck check --full."
+                "This review skips the invariants, to stay quick. unstuck check --full checks them."
                     .to_owned(),
             );
         }

@@ -201,7 +201,7 @@ fn offer(
     } else {
         let (own, theirs): (Vec<String>, Vec<String>) = shown.into_iter().unzip();
         format!(
-            "agrees with {agreeing} of {} charges: {} for {}",
+            "matches {agreeing} of {} charges: it has {} where they have {}",
             results.len(),
             examples(own),
             examples(theirs)
