@@ -206,7 +206,7 @@ LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT coalesce('failed in your function ' || f.name, 'failed') || CASE
     WHEN p_state = '42501' AND (f.name IS NULL OR p_message ~ '^permission denied for (table|view|schema|sequence|function) ')
-      THEN pg_catalog.format(': %s. It runs as unstuck_sql, which may delete nothing. If that object is new, run unstuck install --apply', p_message)
+      THEN pg_catalog.format(': %s. It runs as unstuck_sql, which may remove no rows. If that object is new, run unstuck install --apply', p_message)
     WHEN pg_catalog.starts_with(p_state, '42') AND f.name IS NULL THEN ': ' || p_message
     WHEN p_state IN ('42P01', '42883') THEN ': it names a table or a function that is not on the search path of unstuck_sql'
     WHEN pg_catalog.starts_with(p_state, '23') THEN pg_catalog.format(': the constraint %s of %s rejected it', coalesce(nullif(p_constraint, ''), 'NOT NULL'), coalesce(nullif(p_table, ''), 'a type'))

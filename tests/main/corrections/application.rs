@@ -42,7 +42,7 @@ async fn the_command_runs_once_and_only_after_the_approval() {
     let command =
         r#"command = ["/bin/sh", "-c", "echo $0 $1 >> runs; exit 1", "{order}", "{ref}"]"#;
     let mut shop = Box::pin(Shop::finishing_with(&format!("{TURNED_ON}\n{command}"))).await;
-    shop.charged("a", "paid", "unpaid").await;
+    shop.wrongly_failed("a").await;
     let plan = shop.approved(&shop.plan_one("a"));
     let runs = shop.operator.path().join("runs");
     assert!(!runs.exists());

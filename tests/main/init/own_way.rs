@@ -23,7 +23,10 @@ async fn ledger_service() -> (WatchedDatabase, Provider, Place) {
         )
     });
     let schema = include_str!("../../../examples/ledger/schema.sql");
-    let script = format!("BEGIN; {schema} {begun} COMMIT; {}", finished.collect::<Vec<_>>().join("\n"));
+    let script = format!(
+        "BEGIN; {schema} {begun} COMMIT; {}",
+        finished.collect::<Vec<_>>().join("\n")
+    );
     let (database, place) = unmapped_shop(&script).await;
     let provider = Provider::start().await;
     for n in 1..=12 {
@@ -33,7 +36,9 @@ async fn ledger_service() -> (WatchedDatabase, Provider, Place) {
         "[providers.acquirer]\nadapter = 'generic'\nbase_url = '{}'\nrequests_per_second = 1000\nlookup_by_key = 'strong'\n",
         provider.address()
     );
-    let place = place.with("UNSTUCK_PROVIDER_KEY", "read_only").file("unstuck.toml", &section);
+    let place = place
+        .with("UNSTUCK_PROVIDER_KEY", "read_only")
+        .file("unstuck.toml", &section);
     (database, provider, place)
 }
 
@@ -41,7 +46,10 @@ async fn ledger_service() -> (WatchedDatabase, Provider, Place) {
 fn with_editor(place: &Place, edit: &str) -> Place {
     let editor = place.path().join("editor");
     let draft = place.path().join("draft");
-    let script = format!("#!/bin/sh\n[ -e {0} ] || cp \"$1\" {0}\n{edit}\n", draft.display());
+    let script = format!(
+        "#!/bin/sh\n[ -e {0} ] || cp \"$1\" {0}\n{edit}\n",
+        draft.display()
+    );
     std::fs::write(&editor, script).unwrap();
     std::fs::set_permissions(&editor, std::fs::Permissions::from_mode(0o755)).unwrap();
     place.copy().with("EDITOR", editor.to_str().unwrap())
@@ -53,21 +61,41 @@ async fn the_editor_opens_on_what_was_learned_and_a_mistake_can_be_mended() {
     let edit = r#"if grep -q TRUNCATE "$1"; then sed -i 's/TRUNCATE lines/SELECT book({payment})/' "$1"; else sed -i "s/^sql = '''/&\nTRUNCATE lines;/" "$1"; fi"#;
     let editing = with_editor(&place, edit);
     let ran = set_up_resuming(&editing, &[(HOW, "sql"), ("Edit it again?", "yes")]);
-    assert!(ran.output.contains("begins with TRUNCATE"), "{}", ran.output);
+    assert!(
+        ran.output.contains("begins with TRUNCATE"),
+        "{}",
+        ran.output
+    );
 
     let draft = std::fs::read_to_string(place.path().join("draft")).unwrap();
-    assert!(draft.contains("status = \"succeeded\"") && draft.contains("lines (entry_id, account_id, cents)"), "{draft}");
+    assert!(
+        draft.contains("status = \"succeeded\"")
+            && draft.contains("lines (entry_id, account_id, cents)"),
+        "{draft}"
+    );
     let written = configuration(&editing);
-    assert!(written.contains("SELECT book({payment});") && written.contains("worker_life"), "{written}");
+    assert!(
+        written.contains("SELECT book({payment});") && written.contains("worker_life"),
+        "{written}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sql_that_leaves_a_table_out_is_turned_on_only_if_a_person_accepts_that() {
     let (_database, _provider, place) = ledger_service().await;
-    let editing = with_editor(&place, r#"sed -i "s/^sql = '''/&\nUPDATE accounts SET cents = 1 WHERE id = 1;/" "$1""#);
-    set_up_resuming(&editing, &[(HOW, "sql"), ("Accept these differences?", "yes")]);
+    let editing = with_editor(
+        &place,
+        r#"sed -i "s/^sql = '''/&\nUPDATE accounts SET cents = 1 WHERE id = 1;/" "$1""#,
+    );
+    set_up_resuming(
+        &editing,
+        &[(HOW, "sql"), ("Accept these differences?", "yes")],
+    );
     let written = configuration(&editing);
-    assert!(written.contains("accepted_differences") && written.contains("lines.*"), "{written}");
+    assert!(
+        written.contains("accepted_differences") && written.contains("lines.*"),
+        "{written}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -76,9 +104,21 @@ async fn a_command_is_asked_for_and_enter_alone_leaves_resuming_off() {
     let untouched = place.copy();
     set_up_resuming(&untouched, &[(HOW, "")]);
     let mapping = configuration(&untouched);
-    assert!(mapping.contains("tables.payments]") && !mapping.contains("finish"), "{mapping}");
+    assert!(
+        mapping.contains("tables.payments]") && !mapping.contains("finish"),
+        "{mapping}"
+    );
 
-    set_up_resuming(&place, &[(HOW, "command"), ("Which command marks", "bin/book {payment} {ref}")]);
+    set_up_resuming(
+        &place,
+        &[
+            (HOW, "command"),
+            ("Which command marks", "bin/book {payment} {ref}"),
+        ],
+    );
     let written = configuration(&place);
-    assert!(written.contains(r#"command = ["bin/book", "{payment}", "{ref}"]"#), "{written}");
+    assert!(
+        written.contains(r#"command = ["bin/book", "{payment}", "{ref}"]"#),
+        "{written}"
+    );
 }

@@ -117,7 +117,10 @@ async fn shipped_orders_prove_no_status_so_a_person_is_asked() {
     let shop = Shop::start(ORDERS).await;
     let ran = shop.init_with_finish(1);
     let next = ran.output.lines().last().unwrap();
-    assert!(next.ends_with("unstuck init (it asks for that)"), "{ran:?}");
+    assert!(
+        next.contains("unstuck init --finish (in a terminal"),
+        "{ran:?}"
+    );
     assert_has_lines(
         &configuration(&shop.place),
         "## Which status does an order have right after it is paid?

@@ -87,7 +87,7 @@ async fn abandoned_payments_have_their_own_count_and_no_alarm() {
     let first = check(&place, 0);
     assert_eq!(
         first["not_at_risk"],
-        json!({"abandoned": 3, "abandoned_money": [{"currency": "EUR", "minor": 1500}], "processing": 1, "offline": 1, "acknowledged": 0})
+        json!({"abandoned": 3, "abandoned_money": [{"currency": "EUR", "minor": 1500}], "processing": 1, "offline": 1, "acknowledged": 0, "unproven": 0})
     );
     assert_eq!(first["at_risk"]["money"], json!([]));
     assert!(

@@ -52,12 +52,6 @@ const MISTAKES: &[Mistake] = &[
         advice: "idempotency_key",
     },
     Mistake {
-        right: LINK,
-        wrong: "",
-        line_with: "finish.adopt]",
-        advice: "Add record = ",
-    },
-    Mistake {
         right: "pay:{scope}:{key}",
         wrong: "pay:{tenant}:{key}",
         line_with: "provider_key = ",

@@ -263,8 +263,7 @@ impl Sampler<'_, '_> {
     fn add_to(self, sample: &mut JudgedSample) {
         let filter = &self.worker.account.scope.filter;
         for (listed, ties) in self.reading.charges.into_iter().zip(self.reading.ties) {
-            if matches!(ties.tie, Tie::Stored(_)) || filter.accepts(&listed.charge, &listed.fields)
-            {
+            if matches!(ties.tie, Tie::Stored(_)) || listed.charge.passes(filter, &listed.fields) {
                 sample.charges.push(SampledCharge {
                     charge: listed.charge,
                     tie: ties.tie,

@@ -179,7 +179,7 @@ impl Reader<'_> {
         let is_named = !own.orders.is_empty()
             || (is_unclaimed && (charge.order.is_some() || charge.reference.is_some()));
         if own.rows.is_empty()
-            && !(is_named && self.account.scope.filter.accepts(charge, &read.fields))
+            && !(is_named && charge.passes(&self.account.scope.filter, &read.fields))
         {
             return Ok(PurchaseOfEvent::Accounted);
         }

@@ -3,9 +3,18 @@
 use super::{
     AbsenceCertainty, Evidence, LookupOutcome, LookupSubject, LookupTraceEntry, ObservedCharge,
 };
+use crate::links::ChargeMetadataFields;
 use crate::policy::ChargeFilter;
 
 impl ObservedCharge {
+    /// Whether the team's filter counts this charge, which has these fields, as ours.
+    pub fn passes(&self, filter: &ChargeFilter, fields: &ChargeMetadataFields) -> bool {
+        filter.accepts(|name| match name {
+            "renewal" => self.details.is_renewal.then_some("true"),
+            other => fields.get(other).map(String::as_str),
+        })
+    }
+
     /// Returns true if either charge has the other's main id among its ids. Two charge attempts that share only a
     /// secondary id, such as that of the provider's order, are different charges.
     pub fn is_same_charge_as(&self, other: &Self) -> bool {
@@ -69,7 +78,7 @@ impl Evidence {
         for charge in observed {
             let fields = charge.details.fields.take();
             charge.details.is_foreign = charge.is_matched_only_by_amount_and_time()
-                && fields.is_some_and(|fields| !filter.accepts(charge, &fields));
+                && fields.is_some_and(|fields| !charge.passes(filter, &fields));
         }
     }
 

@@ -7,9 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::ObservedCharge;
 use crate::fingerprint::join_length_prefixed;
-use crate::links::ChargeMetadataFields;
 
 /// Patterns by field name, such as `metadata.app`. A pattern is a value, or the beginning of one followed by `*`.
 type PatternsByField = BTreeMap<String, Vec<String>>;
@@ -40,13 +38,9 @@ impl ChargeFilter {
         }))
     }
 
-    pub fn accepts(&self, charge: &ObservedCharge, fields: &ChargeMetadataFields) -> bool {
+    pub(crate) fn accepts<'v>(&self, value_of: impl Fn(&str) -> Option<&'v str>) -> bool {
         let matches = |(field, patterns): (&String, &Vec<String>)| {
-            let value = match field.as_str() {
-                "renewal" => charge.details.is_renewal.then_some("true"),
-                other => fields.get(other).map(String::as_str),
-            };
-            value.is_some_and(|value| {
+            value_of(field).is_some_and(|value| {
                 patterns
                     .iter()
                     .any(|pattern| match pattern.strip_suffix('*') {

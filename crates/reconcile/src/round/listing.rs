@@ -142,7 +142,7 @@ impl ReconciliationRound<'_> {
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add_charge_ids(&listed.charge);
             let is_wanted = self.is_wanted(&listed, account);
-            let is_accepted = self.scope.filter.accepts(&listed.charge, &listed.fields);
+            let is_accepted = listed.charge.passes(&self.scope.filter, &listed.fields);
             let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
             if purpose == ChargeListingPurpose::Compare {
                 self.note_compared(&charge, &owner);

@@ -190,7 +190,7 @@ impl ReconciliationRound<'_> {
         listed: &ListedCharge,
         account: Option<&ProviderAccount>,
     ) -> bool {
-        self.scope.filter.accepts(&listed.charge, &listed.fields)
+        listed.charge.passes(&self.scope.filter, &listed.fields)
             && !self.is_outside_platform_sales(&listed.charge, account)
     }
 
