@@ -13,7 +13,7 @@ mod keys;
 mod meaningless_names;
 mod missing_roles;
 mod open_tables;
-mod own_way;
+pub(crate) mod own_way;
 pub(crate) mod recovery;
 mod resuming;
 mod shapes;

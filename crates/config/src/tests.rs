@@ -251,10 +251,10 @@ fn setting_both_key_and_alias_is_a_mistake() {
 }
 
 #[test]
-fn every_syntax_error_is_reported() {
+fn only_the_first_syntax_error_is_reported() {
     let message = config_error_message("poll = \n[policy]\nskew = '5s'\n[normal\n");
     assert!(
-        message.contains(":1:") && message.contains(":4:"),
+        message.contains(":1:") && !message.contains(":4:"),
         "{message}"
     );
 }

@@ -9,7 +9,7 @@ use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
 use crate::support::shop_builder::unmapped_shop;
 
-const HOW: &str = "How should it write one?";
+pub(crate) const HOW: &str = "How should it write one?";
 
 /// Twelve payments were paid and booked, each in a transaction of its own, and the thirteenth is stuck.
 async fn ledger_service() -> (WatchedDatabase, Provider, Place) {
@@ -43,7 +43,7 @@ async fn ledger_service() -> (WatchedDatabase, Provider, Place) {
 }
 
 /// The editor keeps a copy of the first draft, and runs `edit` on it.
-fn with_editor(place: &Place, edit: &str) -> Place {
+pub(crate) fn with_editor(place: &Place, edit: &str) -> Place {
     let editor = place.path().join("editor");
     let draft = place.path().join("draft");
     let script = format!(

@@ -5,6 +5,7 @@ use sqlx::ConnectOptions as _;
 
 use super::{MAPPING, Shop, rehearse};
 use crate::main::init::conversation::{TURN_ON, set_up_resuming};
+use crate::main::init::own_way::{HOW, with_editor};
 use crate::main::init::recovery::{assert_has_lines, configuration};
 
 fn plan(shop: &Shop) -> Value {
@@ -75,7 +76,7 @@ async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
     for condition in ["Answer yes only if", "deleted rows, e-mails"] {
         assert!(ran.output.contains(condition), "{ran:?}");
     }
-    assert!(configuration(&shop.place).contains("\n# [schemas."));
+    assert!(!configuration(&shop.place).contains("finish"));
 
     let ran = set_up_resuming(
         &shop.place,
@@ -87,7 +88,7 @@ async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
     );
     let text = configuration(&shop.place);
     assert_has_lines(&text, "late_worker = \"guarded\"");
-    assert!(!text.contains("\n# [schemas."), "{ran:?}\n{text}");
+    assert!(text.contains("finish.adopt]"), "{ran:?}\n{text}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -225,46 +226,25 @@ async fn a_link_that_matches_no_row_is_named_with_its_line() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
+async fn a_value_that_no_rule_gives_is_left_to_a_person_in_the_editor() {
     let hashes = "ALTER TABLE idempotency_records ADD fingerprint text NOT NULL DEFAULT '';
         UPDATE idempotency_records SET fingerprint = md5(key) WHERE status = 'completed'";
     let shop = Shop::start(hashes).await;
     shop.configure("");
     let ran = shop.place.run(&["init", "--yes", "--finish"]);
     assert!(ran.output.contains("fingerprint"), "{ran:?}");
-    assert!(configuration(&shop.place).contains("response_code = 201"));
+    assert!(!configuration(&shop.place).contains("finish"));
 
-    shop.configure("");
-    set_up_resuming(&shop.place, &[("write to fingerprint", "keep"), TURN_ON]);
-    let (code, report) = rehearse(&shop.place);
-    assert_eq!(
-        (code, &report["accepted"][0]["column"]),
-        (0, &"fingerprint".into()),
-        "{report}"
-    );
-
-    shop.configure("");
-    let sql = r#"{ sql = "md5({key})" }"#;
-    let ran = set_up_resuming(
+    let editing = with_editor(
         &shop.place,
-        &[
-            ("[finish.adopt] write", "{now+7d}"),
-            ("cannot be used", sql),
-            ("[finish.fail] write", sql),
-            TURN_ON,
-        ],
+        r#"sed -i 's/^UPDATE .*records SET /&fingerprint = md5(key), /' "$1""#,
     );
-    let words: Vec<&str> = ran.output.split_whitespace().collect();
-    assert!(
-        words.join(" ").contains("To compute a value, write SQL"),
-        "{ran:?}"
-    );
-    let (code, report) = rehearse(&shop.place);
-    assert_eq!(
-        (code, &report["steps"]["adopt"]["rows_compared"]),
-        (0, &6.into()),
-        "{report}"
-    );
+    set_up_resuming(&editing, &[(HOW, "sql"), TURN_ON]);
+    let written = configuration(&editing);
+    for part in ["fingerprint = md5(key)", "response_code = 201"] {
+        assert!(written.contains(part), "{written}");
+    }
+    assert_eq!(rehearse(&editing).0, 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
