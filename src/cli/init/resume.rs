@@ -255,7 +255,11 @@ async fn rehearse_config(
     config: Result<String, String>,
     rehearsal: &Rehearsal,
 ) -> Result<RehearsalReport, Off> {
-    let settings = setup.resolve_settings(&config.map_err(Off::NotLearned)?);
+    let config = config.map_err(Off::NotLearned)?;
+    if let Some(mistakes) = setup.describe_mistakes(&config) {
+        return Err(Off::NotLearned(format!("of a mistake in {mistakes}")));
+    }
+    let settings = setup.resolve_settings(&config);
     let settings = settings.map_err(|failure| Off::NotLearned(failure.why))?;
     match rehearse::open_rehearsal_session(&settings, setup.variable).await {
         Ok((session, _)) => Ok(Box::pin(rehearsal.build_report(&session)).await?),

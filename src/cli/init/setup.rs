@@ -65,6 +65,18 @@ impl<'a> InitCommandContext<'a> {
         )?)
     }
 
+    /// Says what is wrong with a text that is not saved yet, and so has no lines that a person could look up.
+    pub fn describe_mistakes(&self, text: &str) -> Option<String> {
+        let parsed = config::parse_config(&self.place, text, &config::read_file_with_limits);
+        let Err(config::ConfigError::Wrong(mistakes)) = parsed else {
+            return None;
+        };
+        let causes = mistakes
+            .iter()
+            .map(|one| one.mistake.what.trim_end_matches('.'));
+        Some(Vec::from_iter(causes).join("; "))
+    }
+
     pub fn resolve_settings(&self, text: &str) -> Result<Settings, Failure> {
         Ok(Settings::resolve(
             &self.common.config_overrides(),

@@ -62,7 +62,7 @@ async fn the_editor_opens_on_what_was_learned_and_a_mistake_can_be_mended() {
     let editing = with_editor(&place, edit);
     let ran = set_up_resuming(&editing, &[(HOW, "sql"), ("Edit it again?", "yes")]);
     assert!(
-        ran.output.contains("begins with TRUNCATE"),
+        ran.output.contains("TRUNCATE.") && !ran.output.contains("nothing was started"),
         "{}",
         ran.output
     );

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use sqlx::ConnectOptions as _;
 
 use super::conversation::{TURN_ON, set_up_resuming};
+use super::own_way::{HOW, with_editor};
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers};
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
@@ -121,30 +122,22 @@ async fn shipped_orders_prove_no_status_so_a_person_is_asked() {
         next.contains("unstuck init --finish (in a terminal"),
         "{ran:?}"
     );
-    assert_has_lines(
-        &configuration(&shop.place),
-        "## Which status does an order have right after it is paid?
-        ##   shipped: 6 of 6 paid orders, 6 changed after the payment",
-    );
+    assert!(ran.complained.contains("orders.status"), "{ran:?}");
     set_up_resuming(&shop.place, &[]);
     assert!(!configuration(&shop.place).contains("\norders = "));
 
-    set_up_resuming(
+    let editing = with_editor(
         &shop.place,
-        &[
-            ("right after it is paid", "9"),
-            ("not one of", "1"),
-            TURN_ON,
-        ],
+        r#"sed -i "/^UPDATE .*orders/s/shipped/processing/" "$1""#,
     );
-    assert_has_lines(
-        &configuration(&shop.place),
-        r#"paid = ["shipped", "processing"]
-        orders = { status = "processing", updated_at = "{now}" }"#,
-    );
-    shop.rehearse(0);
-    shop.edit("status = \"processing\"", "status = \"shipped\"");
-    assert!(shop.rehearse(1).contains("never leave"));
+    set_up_resuming(&editing, &[(HOW, "sql")]);
+    let written = configuration(&editing);
+    for part in [
+        "-- Check status in your code",
+        "UPDATE public.orders SET status = 'processing'",
+    ] {
+        assert!(written.contains(part), "{written}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

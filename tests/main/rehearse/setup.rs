@@ -239,7 +239,7 @@ async fn a_value_that_no_rule_gives_is_left_to_a_person_in_the_editor() {
         &shop.place,
         r#"sed -i 's/^UPDATE .*records SET /&fingerprint = md5(key), /' "$1""#,
     );
-    set_up_resuming(&editing, &[(HOW, "sql"), TURN_ON]);
+    set_up_resuming(&editing, &[(HOW, "sql")]);
     let written = configuration(&editing);
     for part in ["fingerprint = md5(key)", "response_code = 201"] {
         assert!(written.contains(part), "{written}");

@@ -84,7 +84,7 @@ impl Off {
             Self::NotKnown(_) => ("unstuck init", "to try again"),
             Self::NotLearned(_) => (
                 "unstuck init --finish",
-                "in a terminal, where it asks for values, SQL or a command",
+                "in a terminal, where it asks for your own SQL or command",
             ),
             Self::NotChosen => ("unstuck init --finish", "to turn resuming on"),
         }

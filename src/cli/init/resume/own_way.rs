@@ -95,8 +95,10 @@ impl Chooser<'_, '_, '_, '_> {
                 return Err("The command has to name its payment, as with {payment}.".to_owned());
             }
             let trial = Trial::command(&draft.schema, step, parse_command(reply)?);
-            let parsed = draft.setup.parse_config(&trial.rehearsal(&config)?);
-            parsed.map(|_| trial).map_err(|failure| failure.why)
+            match draft.setup.describe_mistakes(&trial.rehearsal(&config)?) {
+                Some(mistakes) => Err(format!("{mistakes}.")),
+                None => Ok(trial),
+            }
         };
         let answers = self.answers.as_mut();
         let trial = answers.and_then(|answers| answers.ask_optional(&question, self.out, parse));
