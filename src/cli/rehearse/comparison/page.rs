@@ -387,10 +387,10 @@ impl Comparison {
             return Entry::new(id, "");
         }
         let (stored, linked) = (self.sampled.charges_stored, self.sampled.charges_linked);
-        let mut evidence = format!("has the ids of {stored} charges");
-        if linked > 0 {
-            evidence += &format!("; {linked} carry an id of yours");
-        }
+        let evidence = match linked {
+            0 => format!("has the ids of {stored} charges"),
+            _ => format!("has the ids of {stored} charges; {linked} carry an id of yours"),
+        };
         Entry::new(id, evidence)
     }
 
