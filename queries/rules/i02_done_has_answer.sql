@@ -23,6 +23,6 @@ SELECT
   END AS detail
 FROM {idempotency_keys: changed} k
 WHERE k.is_done AND (k.response_code IS NULL OR k.lacks_body) AND k.response_code IS DISTINCT FROM 204
-  AND k.changed_at_raw > {$1 as idempotency_keys.changed_at} AND k.changed_at_raw <= {$2 as idempotency_keys.changed_at}
+  AND k.changed_at_raw {> $1 as idempotency_keys.changed_at} AND k.changed_at_raw <= {$2 as idempotency_keys.changed_at}
 ORDER BY k.changed_at DESC, k.scope, k.key
 LIMIT 10000

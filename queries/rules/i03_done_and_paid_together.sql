@@ -18,7 +18,7 @@ WITH odd AS MATERIALIZED (
   FROM (
     SELECT k.scope, k.key, k.is_done AS told, false AS paid
     FROM {idempotency_keys: changed 120} k
-    WHERE k.created_at_raw > {($1::timestamptz - interval '2 minutes') as idempotency_keys.created_at}
+    WHERE k.created_at_raw {> ($1::timestamptz - interval '2 minutes') as idempotency_keys.created_at}
       AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- if idempotency_keys.updated_at
       AND greatest(k.created_at, k.updated_at) > $1::timestamptz
@@ -28,7 +28,7 @@ WITH odd AS MATERIALIZED (
     UNION ALL
     SELECT a.scope, a.key, false, false
     FROM attempts a
-    WHERE a.attempt > 1 AND a.started_at_raw > {($1::timestamptz - interval '2 minutes') as attempts.started_at}
+    WHERE a.attempt > 1 AND a.started_at_raw {> ($1::timestamptz - interval '2 minutes') as attempts.started_at}
       AND a.started_at_raw <= {$2 as attempts.started_at}
 -- end
     UNION ALL

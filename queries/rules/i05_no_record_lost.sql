@@ -20,7 +20,7 @@ WITH alone AS MATERIALIZED (
     UNION ALL
     SELECT k.scope, k.key, NULL, k.created_at
     FROM {idempotency_keys: changed 2} k
-    WHERE k.created_at_raw > {($1::timestamptz - interval '2 seconds') as idempotency_keys.created_at}
+    WHERE k.created_at_raw {> ($1::timestamptz - interval '2 seconds') as idempotency_keys.created_at}
       AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
   ) t
   GROUP BY t.scope, t.key

@@ -11,7 +11,7 @@
 -- roles: transitions.from_status
 -- if distributed
 WITH touched AS MATERIALIZED (
-  SELECT DISTINCT t.payment_id FROM transitions t WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
+  SELECT DISTINCT t.payment_id FROM transitions t WHERE t.at_raw {> $1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
 ),
 near_transitions AS MATERIALIZED (
   SELECT t.* FROM transitions t WHERE t.payment_id_raw IN (SELECT {m.payment_id as transitions.payment_id} FROM touched m)
@@ -40,7 +40,7 @@ LEFT JOIN LATERAL (
   LIMIT 1
 ) before ON true
 LEFT JOIN near_payments p ON p.id_raw = {t.payment_id as payments.id}
-WHERE t.at_raw > {$1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
+WHERE t.at_raw {> $1 as transitions.at} AND t.at_raw <= {$2 as transitions.at}
   AND (
     (coalesce(t.from_status, ''), t.to_status) NOT IN (('', 'created'), ('created', 'pending'), ('pending', 'succeeded'), ('pending', 'failed'),
       ('pending', 'unknown'), ('unknown', 'succeeded'), ('unknown', 'failed'), ('succeeded', 'refunded'), ('refunded', 'refunded'))

@@ -11,7 +11,7 @@
 -- roles: attempts.record, attempts.lease_until
 -- if distributed
 WITH operations AS MATERIALIZED (
-  SELECT DISTINCT a.scope, a.key FROM attempts a WHERE a.started_at_raw > {$1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
+  SELECT DISTINCT a.scope, a.key FROM attempts a WHERE a.started_at_raw {> $1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
 ),
 {near_rows}
 -- end
@@ -43,10 +43,10 @@ LEFT JOIN LATERAL (
   ORDER BY p.created_at DESC, p.id_raw
   LIMIT 1
 ) pay ON true
-WHERE a.started_at_raw > {$1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
+WHERE a.started_at_raw {> $1 as attempts.started_at} AND a.started_at_raw <= {$2 as attempts.started_at}
   AND starts_with(a.worker, 'operator:') IS NOT TRUE
   AND a.lease_until - a.started_at < (SELECT interval '1 millisecond' * greatest(($3::jsonb ->> 'provider_timeout_s')::bigint * 1000, max(c.timeout_ms))
-    FROM provider_calls c WHERE c.at_raw > {$1 as provider_calls.at} AND c.at_raw <= {($2::timestamptz + interval '10 minutes') as provider_calls.at})
+    FROM provider_calls c WHERE c.at_raw {> $1 as provider_calls.at} AND c.at_raw <= {($2::timestamptz + interval '10 minutes') as provider_calls.at})
   AND a.lease_until - a.started_at < interval '1 millisecond' * coalesce(used.timeout_ms, ($3::jsonb ->> 'provider_timeout_s')::bigint * 1000)
 ORDER BY a.started_at DESC, a.id_raw DESC
 LIMIT 10000

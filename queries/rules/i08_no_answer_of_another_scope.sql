@@ -7,7 +7,7 @@
 -- roles: api_requests.scope, api_requests.answered_scope or api_requests.answered_payment
 -- if distributed
 WITH near_api_requests AS MATERIALIZED (
-  SELECT r.* FROM api_requests r WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
+  SELECT r.* FROM api_requests r WHERE r.at_raw {> $1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
 ),
 near_payments AS MATERIALIZED (
   SELECT p.* FROM payments p WHERE p.id_raw IN (SELECT {r.answered_payment as payments.id} FROM near_api_requests r)
@@ -25,7 +25,7 @@ SELECT
   concat_ws(' ', r.method, r.route, 'returned', r.status::text, 'from scope', coalesce(nullif(r.answered_scope, r.scope), p.scope)) AS detail
 FROM near_api_requests r
 LEFT JOIN near_payments p ON p.id_raw = {r.answered_payment as payments.id}
-WHERE r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
+WHERE r.at_raw {> $1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
   AND (r.answered_scope <> r.scope OR (p.has_record AND p.scope <> r.scope))
 ORDER BY r.at DESC, r.id DESC
 LIMIT 10000

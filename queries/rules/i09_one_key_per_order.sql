@@ -12,9 +12,9 @@ WITH
 -- if distributed
 touched AS MATERIALIZED (
   SELECT k.order_id FROM idempotency_keys k
-  WHERE k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+  WHERE k.created_at_raw {> $1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
   UNION
-  SELECT p.order_id FROM payments p WHERE p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+  SELECT p.order_id FROM payments p WHERE p.created_at_raw {> $1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
 ),
 near_idempotency_keys AS MATERIALIZED (
   SELECT k.* FROM idempotency_keys k WHERE k.order_id_raw IN (SELECT {t.order_id as idempotency_keys.order_id} FROM touched t)
@@ -36,7 +36,7 @@ gathered AS (
     -- else
     SELECT DISTINCT k.order_id, k.order_id_raw FROM {idempotency_keys: changed} k
     -- end
-    WHERE k.order_id IS NOT NULL AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+    WHERE k.order_id IS NOT NULL AND k.created_at_raw {> $1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- if scanned
     ) n
 -- end
@@ -55,7 +55,7 @@ gathered AS (
     -- else
     SELECT DISTINCT p.order_id, p.order_id_raw FROM {payments: changed} p
     -- end
-    WHERE p.order_id IS NOT NULL AND p.created_at_raw > {$1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
+    WHERE p.order_id IS NOT NULL AND p.created_at_raw {> $1 as payments.created_at} AND p.created_at_raw <= {$2 as payments.created_at}
 -- if scanned
     ) n
 -- end

@@ -9,7 +9,7 @@
 WITH applied AS (
   SELECT DISTINCT w.provider, w.event_id_raw
   FROM webhook_events w
-  WHERE w.applied_at_raw > {$1 as webhook_events.applied_at} AND w.applied_at_raw <= {$2 as webhook_events.applied_at}
+  WHERE w.applied_at_raw {> $1 as webhook_events.applied_at} AND w.applied_at_raw <= {$2 as webhook_events.applied_at}
 ),
 twice AS (
   SELECT w.provider, w.event_id, count(*) AS n, max(w.applied_at) AS at, w.type, max(w.provider_ref) AS ref

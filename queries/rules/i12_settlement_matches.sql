@@ -12,7 +12,7 @@
 -- if distributed
 WITH imported AS MATERIALIZED (
   SELECT DISTINCT s.provider_ref FROM settlement_lines s
-  WHERE s.imported_at_raw > {$1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
+  WHERE s.imported_at_raw {> $1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
 ),
 near_settlement_lines AS MATERIALIZED (
   SELECT s.* FROM settlement_lines s WHERE s.provider_ref_raw IN (SELECT {i.provider_ref as settlement_lines.provider_ref} FROM imported i)
@@ -64,7 +64,7 @@ LEFT JOIN LATERAL (
   ) l
 ) charged ON true
 LEFT JOIN near_payments first_of ON first_of.id_raw = {ours.id as payments.id}
-WHERE s.type = 'charge' AND s.imported_at_raw > {$1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
+WHERE s.type = 'charge' AND s.imported_at_raw {> $1 as settlement_lines.imported_at} AND s.imported_at_raw <= {$2 as settlement_lines.imported_at}
   AND s.place = charged.last AND charged.amount > 0
   AND (ours.n <> 1 OR charged.amount > first_of.amount OR upper(first_of.currency) <> upper(s.currency)
     OR (first_of.status = 'failed' AND charged.returned < charged.amount))

@@ -18,7 +18,7 @@ SELECT
 FROM api_requests r
 JOIN payments p ON {payments p of r.scope, r.key} AND p.order_id = r.order_id AND p.amount = r.amount AND upper(p.currency) = upper(r.currency)
 WHERE r.status = 422 AND r.is_replayed IS NOT TRUE
-    AND r.at_raw > {$1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
+    AND r.at_raw {> $1 as api_requests.at} AND r.at_raw <= {$2 as api_requests.at}
 GROUP BY r.scope, r.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency
 ORDER BY max(r.at) DESC, r.scope, r.key, p.id
 LIMIT 10000

@@ -23,7 +23,7 @@ WITH odd AS (
   SELECT k.scope, k.key, k.order_id, NULL, NULL, NULL, k.created_at, 'idempotency_keys.status is ' || coalesce(k.status, 'NULL')
   FROM {idempotency_keys: changed} k
   WHERE (k.is_in_progress OR k.is_done OR k.is_failed OR k.is_unknown) IS NOT TRUE
-    AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+    AND k.created_at_raw {> $1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
 -- end
 -- if idempotency_keys.unfinished
   UNION ALL
@@ -33,7 +33,7 @@ WITH odd AS (
   FROM (
     SELECT k.scope, k.key, k.order_id, k.created_at, k.lease_until
     FROM {idempotency_keys: open} k
-    WHERE k.is_in_progress AND k.created_at_raw > {$1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
+    WHERE k.is_in_progress AND k.created_at_raw {> $1 as idempotency_keys.created_at} AND k.created_at_raw <= {$2 as idempotency_keys.created_at}
     UNION
     (SELECT k.scope, k.key, k.order_id, k.created_at, k.lease_until
     FROM {idempotency_keys: open} k

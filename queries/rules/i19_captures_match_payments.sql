@@ -10,7 +10,7 @@
 WITH due AS MATERIALIZED (
   SELECT w.provider_ref, w.type, w.is_verified
   FROM webhook_events w
-  WHERE w.applied_at_raw > {($1::timestamptz - interval '5 minutes') as webhook_events.applied_at}
+  WHERE w.applied_at_raw {> ($1::timestamptz - interval '5 minutes') as webhook_events.applied_at}
     AND w.applied_at_raw <= {($2::timestamptz - interval '5 minutes') as webhook_events.applied_at}
     AND w.type IN ('CAPTURE', 'CAPTURE_FAILED', 'CAPTURE_REFUSED', 'CHARGEBACK')
   UNION

@@ -879,13 +879,23 @@ impl<'s> MappedRelation<'s> {
         }
     }
 
+    /// Returns the operator and the value which say that a time column may lie after `time`. A date does so on that day too.
+    pub(super) fn later_than_sql(&self, time: &str, role: &str) -> String {
+        let source = match role {
+            "changed_at" => self.last_change_time_source(),
+            _ => self.column_role_source(role),
+        };
+        let operator = if self.is_date(source) { ">=" } else { ">" };
+        format!("{operator} {}", self.cast_to_mapped_column_type(time, role))
+    }
+
     /// Returns the SQL condition that the payment row with the alias `p` was created or changed after `$1` and no later
     /// than `$2`. Each timestamp column is compared separately, so that its index is used.
     pub(super) fn changed_in_window_condition(&self) -> String {
         let within = |role: &str| {
-            let since = self.cast_to_mapped_column_type("$1", role);
+            let later = self.later_than_sql("$1", role);
             let until = self.cast_to_mapped_column_type("$2", role);
-            format!("p.{role}_raw > {since} AND p.{role}_raw <= {until}")
+            format!("p.{role}_raw {later} AND p.{role}_raw <= {until}")
         };
         let is_always_set = |column| self.schema.is_never_null(self.relation, column);
         if !self.table.has_column_role("updated_at")

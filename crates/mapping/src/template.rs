@@ -263,12 +263,15 @@ impl<'s> QueryTemplates<'s> {
     }
 
     /// Expands the placeholders that convert a value to a column's type: `{VALUE as payments.id}`,
-    /// `{SECONDS seconds before payments.created_at}` and `{$1 touched payments.changed_at}`.
+    /// `{> TIME as payments.changed_at}`, `{SECONDS seconds before payments.created_at}` and `{$1 touched payments.changed_at}`.
     fn expand_cast_placeholder(&self, place: &str) -> Option<String> {
         let (how, role) = place.rsplit_once(' ')?;
         let (relation, role) = role.split_once('.')?;
         let bound = self.schema.mapped_relation(relation.parse().ok()?);
         if let Some(value) = how.strip_suffix(" as") {
+            if let Some(time) = value.strip_prefix("> ") {
+                return Some(bound.later_than_sql(time, role));
+            }
             return Some(bound.cast_to_mapped_column_type(value, role));
         }
         if let Some(seconds) = how.strip_suffix(" seconds before") {

@@ -5,9 +5,9 @@ paid_rows AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.tenant, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at
   FROM {payments: changed 300} p
   WHERE p.is_succeeded AND p.is_refunded IS NOT TRUE AND (
-    (p.changed_at_raw > {($1::timestamptz - interval '5 minutes') as payments.changed_at}
+    (p.changed_at_raw {> ($1::timestamptz - interval '5 minutes') as payments.changed_at}
       AND p.changed_at_raw <= {($2::timestamptz - interval '5 minutes') as payments.changed_at})
-    OR (p.changed_at_raw IS NULL AND p.created_at_raw > {($1::timestamptz - interval '5 minutes') as payments.created_at}
+    OR (p.changed_at_raw IS NULL AND p.created_at_raw {> ($1::timestamptz - interval '5 minutes') as payments.created_at}
       AND p.created_at_raw <= {($2::timestamptz - interval '5 minutes') as payments.created_at}))
   UNION
   (SELECT p.scope, p.key, p.id, p.tenant, p.order_id, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at

@@ -85,3 +85,14 @@ async fn a_daily_renewal_is_no_repeated_order() {
     }
     assert_eq!(shop.plan_one("b")["steps"][0]["needs_approval"], false);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_order_is_corrected_before_the_end_of_the_day_on_which_its_payment_counts_as_changed() {
+    let mut shop = Shop::open().await;
+    shop.charged("a", "paid", "unpaid").await;
+    let tonight =
+        "UPDATE shop.payments SET changed = now() + interval '9 hours' WHERE id = 'pay_a'";
+    shop.ground.run(tonight).await;
+    shop.correct(&shop.plan_one("a"));
+    assert_eq!(shop.rows("a").await, "paid pi_a | paid | done 201 |");
+}

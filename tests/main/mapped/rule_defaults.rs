@@ -1,5 +1,6 @@
 //! What the rules report when `[policy.rules]` is empty, and where they begin.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use engine::service_store::ServiceStore;
@@ -57,6 +58,22 @@ fn violations(snapshot: &Snapshot) -> Vec<String> {
     all
 }
 
+/// Returns the violations of a `check` that goes on from the earlier ones with this state folder.
+async fn check_with_memory(state: &Path, options: StoreOptions) -> Vec<String> {
+    let local = LocalState {
+        directory: Some(state.to_owned()),
+        configuration: None,
+    };
+    let store = Arc::new(ServiceStore::new(options));
+    let sources = ExternalDataSources {
+        violations: Some(ViolationMemory::new(&local, "shop", Arc::clone(&store))),
+        ..ExternalDataSources::default()
+    };
+    let observer = Observer::new(store, sources);
+    let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete));
+    violations(&snapshot.await.unwrap())
+}
+
 #[tokio::test]
 async fn a_success_response_for_a_failed_payment_is_reported_and_a_payment_link_is_not() {
     let (mut ground, _) = opened(TABLES, MAPPING).await;
@@ -96,20 +113,7 @@ async fn a_rule_that_has_changed_begins_again_and_an_open_row_is_judged_at_any_a
     let mapping = MAPPING.replace("shop.pays", "shop.all_pays");
     let (mut ground, _) = opened(&tables, &mapping).await;
     let state = tempfile::tempdir().unwrap();
-    let local = LocalState {
-        directory: Some(state.path().to_owned()),
-        configuration: None,
-    };
-    let check = async |options: StoreOptions| {
-        let store = Arc::new(ServiceStore::new(options));
-        let sources = ExternalDataSources {
-            violations: Some(ViolationMemory::new(&local, "shop", Arc::clone(&store))),
-            ..ExternalDataSources::default()
-        };
-        let observer = Observer::new(store, sources);
-        let snapshot = Box::pin(observer.take_snapshot(SnapshotDetailLevel::Complete));
-        violations(&snapshot.await.unwrap())
-    };
+    let check = async |options| check_with_memory(state.path(), options).await;
     ground.run(&answered_with_201(1, "no", 2_000, 2_000)).await;
     ground.run(&answered_with_201(2, "no", 9_000, 9_000)).await;
     ground
@@ -125,4 +129,25 @@ async fn a_rule_that_has_changed_begins_again_and_an_open_row_is_judged_at_any_a
     let mut found = check(changed).await;
     found.sort();
     assert_eq!(found, ["I16 3", "I3 k1", "I3 k4"]);
+}
+
+#[tokio::test]
+async fn a_row_with_only_a_date_is_judged_on_that_day_and_its_violation_stays_open() {
+    let view =
+        "CREATE VIEW days AS SELECT id, cart, word, token, made::date, changed::date FROM pays";
+    let mapping = MAPPING
+        .replace("shop.pays", "shop.days")
+        .replace("order_id = ", "order_paid = 'once', order_id = ");
+    let (mut ground, _) = opened(&format!("{TABLES}; {view}"), &mapping).await;
+    let state = tempfile::tempdir().unwrap();
+    ground.run(&answered_with_201(1, "ok", 0, 0)).await;
+    let first = check_with_memory(state.path(), options(&ground, &mapping)).await;
+    assert_eq!(first, [""; 0]);
+
+    let again = answered_with_201(2, "ok", 0, 0) + "UPDATE shop.pays SET cart = 1";
+    ground.run(&again).await;
+    for _ in 0..2 {
+        let found = check_with_memory(state.path(), options(&ground, &mapping)).await;
+        assert_eq!(found, ["I1 2"]);
+    }
 }

@@ -295,7 +295,14 @@ impl<'a> Ledger<'a> {
                 && row.state == PaymentRowState::Paid
                 && !is_fee
             {
-                let paid_at = row.changed_at.or(row.created_at);
+                let mut paid_at = row.changed_at.or(row.created_at);
+                // A row with only a date counts as changed at that day's end, so today the charge's time says more.
+                if self
+                    .now
+                    .is_some_and(|now| Some(ORDER_UPDATE_GRACE.after(now)) < paid_at)
+                {
+                    paid_at = charge.made_at().or(paid_at);
+                }
                 return Some(PaidWithoutOrder {
                     entry,
                     row,
