@@ -94,5 +94,8 @@ async fn an_order_is_corrected_before_the_end_of_the_day_on_which_its_payment_co
         "UPDATE shop.payments SET changed = now() + interval '9 hours' WHERE id = 'pay_a'";
     shop.ground.run(tonight).await;
     shop.correct(&shop.plan_one("a"));
-    assert_eq!(shop.rows("a").await, "paid pi_a | paid | done 201 |");
+    assert_eq!(
+        shop.rows("a").await,
+        "paid pi_a | paid | done 201 | payment.succeeded"
+    );
 }
