@@ -88,7 +88,9 @@ async fn a_daily_renewal_is_no_repeated_order() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_order_is_corrected_before_the_end_of_the_day_on_which_its_payment_counts_as_changed() {
-    let mut shop = Shop::open().await;
+    let careful =
+        super::direct_writes().replace(r#"late_worker = "guarded""#, "worker_life = '5m'");
+    let mut shop = Box::pin(Shop::finishing_with(&careful)).await;
     shop.charged("a", "paid", "unpaid").await;
     let tonight =
         "UPDATE shop.payments SET changed = now() + interval '9 hours' WHERE id = 'pay_a'";

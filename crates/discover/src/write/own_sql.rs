@@ -16,10 +16,13 @@ use crate::infer::finish::sql::jsonb_argument_sql;
 use crate::{DiscoveredDatabase, ProposedResumeWrites};
 
 const HELP: &str = "\
-# Say what your service writes for this outcome, then save and close the editor. The SQL runs once for each payment, after
-# the rows above it, and is rolled back unless it finishes that payment and changes no other.
-# Write placeholders without quotes: {payment}, {order}, {ref}, {amount}, {currency}, {key}, {now} or {payment.COLUMN}.
-# Each UPDATE has to write one row, and each INSERT at least one, unless the line above it is: -- any rows
+# Say what your service writes for this outcome, then save and quit.
+# The SQL runs once for each payment, after the rows above it. It is rolled back
+# unless it finishes that payment and changes no other.
+# Write placeholders without quotes: {payment}, {order}, {ref}, {amount},
+# {currency}, {key}, {now} or {payment.COLUMN}.
+# Each UPDATE has to write one row, and each INSERT at least one, unless the
+# line above it is: -- any rows
 ";
 
 const MAX_TABLES_LISTED: usize = 40;

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use super::not_found::{NoChargeVerdict, evaluate_no_charge_proof};
 use super::other_attempts::{self, OrderCover};
 use super::stated::Stated;
-use super::{Case, Wait, escalate};
+use super::{Case, RecoveryStep, Wait, escalate};
 use crate::balance::ChargeOwner;
 use crate::evidence::{
     ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
@@ -15,7 +15,7 @@ use crate::ids::Holder;
 use crate::policy::{Policy, ProviderGuarantees};
 use crate::record::{RecordDetail, RecordStatus};
 use crate::refusal::StepRefusal;
-use crate::resume::NamedStep;
+use crate::resume::{Correction, NamedStep};
 use crate::time::{self, Instant, Seconds};
 
 /// The pause before an unreachable provider is asked again, unless it names its own.
@@ -105,6 +105,15 @@ impl<'a> Facts<'a> {
              in_progress = [{status:?}]. Otherwise escalate the record."
         );
         Some(StepRefusal::new(why, way_out))
+    }
+
+    /// A row with only a date counts as changed at that day's end. Its order need not wait so long, because a worker that
+    /// has marked the payment as paid would only pay the order too.
+    pub fn pays_order_on_day_of_payment(&self, step: &RecoveryStep) -> bool {
+        let RecoveryStep::Correct { correction, .. } = step else {
+            return false;
+        };
+        *correction == Correction::WaitingOrder && self.now < self.detail.record.changed_at
     }
 
     pub fn late_worker(&self) -> Option<Wait> {
