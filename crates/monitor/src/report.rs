@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guard::log::LogEntry;
 use payments::balance::{Balance, State};
+use payments::finding::FindingKind;
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::{Money, Totals};
 use payments::names::PaymentDisplayInfo;
@@ -105,6 +106,8 @@ impl AffectedPaymentOutcome {
                 .is_some_and(|entry| entry.booked_by == Some(0))
                 && holding.next().is_none()
         };
+        let lacks_its_order = (balance.discrepancies.iter())
+            .any(|one| one.kind == FindingKind::NoOrder && one.row == Some(0));
         match balance.state {
             State::NotKnown => Self::Unconfirmed,
             State::Clear(_) | State::NotFinal | State::Stuck => {
@@ -120,7 +123,9 @@ impl AffectedPaymentOutcome {
             }
             // The refund that is owed keeps the incident open.
             State::ChargedTwice
-                if !balance.refunds_owed().is_empty() && has_only_its_booked_charge() =>
+                if !balance.refunds_owed().is_empty()
+                    && has_only_its_booked_charge()
+                    && !lacks_its_order =>
             {
                 Self::Paid
             }

@@ -101,3 +101,16 @@ async fn an_order_is_corrected_before_the_end_of_the_day_on_which_its_payment_co
         "paid pi_a | paid | done 201 | payment.succeeded"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_report_keeps_an_unpaid_order_open_beside_the_refund_of_its_second_charge() {
+    let mut shop = Shop::open().await;
+    shop.charged("a", "paid", "unpaid").await;
+    let second = "INSERT INTO shop.payments (id, order_id, request, status, intent) VALUES ('pay_again', 'ord_a', 'again', 'paid', 'pi_again');
+        INSERT INTO shop.requests (key, status, code) VALUES ('again', 'done', 201)";
+    shop.ground.run(second).await;
+    shop.charge_again("again", "a");
+    let report = shop.operator.run(&["report", "--json"]).json();
+    let count = |list: &str| report[list].as_array().unwrap().len();
+    assert_eq!((count("open"), count("refunds_owed")), (1, 1), "{report}");
+}
