@@ -191,7 +191,7 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
         open_the_record(&mut kim, &order);
 
         open_the_request(&mut lee, &hash);
-        step(&mut lee, "YOUR LOOKUP +CAPTURED at");
+        step(&mut lee, r"RELIES ON .*\(CAPTURED");
         lee.press(Key::Char('A'));
         confirm(&mut lee, YES);
         step(&mut lee, "(?s)ok APPROVED.*approved by lee at");
@@ -270,7 +270,7 @@ async fn a_retry_request_is_asked_for_approved_and_stored() {
         let hash = ask(&mut kim);
         open_the_request(&mut lee, &hash);
         lee.wait_for("may CHARGE with the SAME provider key");
-        step(&mut lee, r"YOUR LOOKUP +NOT.FOUND at");
+        step(&mut lee, r"RELIES ON .*\(NOT FOUND");
         lee.press(Key::Char('A'));
         confirm(&mut lee, YES);
         step(&mut lee, "ok APPROVED");

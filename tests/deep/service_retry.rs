@@ -206,7 +206,7 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
     second.press(Key::Char(':'));
     second.type_text(&format!("approve {hash}"));
     second.press(Key::Enter);
-    step(&mut second, "YOUR LOOKUP +NOT.FOUND at");
+    step(&mut second, r"RELIES ON .*\(NOT FOUND");
     second.press(Key::Char('A'));
     confirm(&mut second, r"approve demo shop-kw \S+ KWD [\d.]+");
     step(&mut second, "ok APPROVED");

@@ -29,6 +29,7 @@ const WAY: &[&str] = &[
     "crates/engine/src/lookup/other_purchases.rs",
     "crates/store/src/operations/other_purchases.rs",
     "crates/engine/src/lookup/paid_siblings.rs",
+    "crates/engine/src/lookup/other_providers.rs",
     "crates/engine/src/lookup/ask_provider.rs",
     "crates/engine/src/lookup/ask_provider/",
     "crates/engine/src/lookup/calibration.rs",
@@ -62,6 +63,26 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/engine/src/lookup/other_providers.rs",
+        "ensure_state_loaded",
+        "reads the saved evidence, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/other_providers.rs",
+        "asking",
+        "the lookup at another provider, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/missed_event.rs",
+        "sends_thin_events",
+        "lists Stripe's destinations by a request that is a step",
+    ),
+    (
+        "crates/engine/src/group/applying/writing.rs",
+        "looked_up",
+        "a read and a lookup, whose queries and requests are steps",
+    ),
     (
         "crates/store/src/sql/reading/server_warnings.rs",
         "with_subscriber",
