@@ -173,8 +173,8 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     .await;
     let guess =
         "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.from";
+    assert!(shop.output.contains("payment ?"), "{}", shop.output);
     for output in [
-        &shop.output,
         &shop.place.run(&["check"]).output,
         &shop.place.run(&["doctor", "--verbose"]).output,
     ] {

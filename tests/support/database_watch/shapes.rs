@@ -67,6 +67,7 @@ const OWN_FILES: &[&str] = &[
     include_str!("../../../crates/discover/src/sample/shards.sql"),
     include_str!("../../../crates/store/src/watch/enforcing_index.sql"),
     include_str!("../../../crates/store/src/sql/locker.sql"),
+    include_str!("../../../crates/store/src/inspect/service_history/tables.sql"),
     include_str!("../../../crates/store/src/act/further_locks.sql"),
     include_str!("../../../crates/store/src/connect/key_stores.sql"),
     include_str!("../../../crates/mapping/src/hidden_tables.sql"),
