@@ -84,7 +84,7 @@ async fn machine_behind_proxy(shop: &mut Shop, script: &Arc<Mutex<Script>>) -> P
 /// Replaces the shop's sales with those of a new outage, and forgets what has been compared.
 async fn begin_outage(shop: &mut Shop, stuck: std::ops::Range<u32>) {
     shop.stripe.set_objects(Vec::new());
-    let forget = "TRUNCATE pays, unstuck.live_state, unstuck.live_item, unstuck.live_position";
+    let forget = "TRUNCATE pays, unstuck.live_state, unstuck.live_item, unstuck.live_position RESTART IDENTITY";
     shop.ground.run(forget).await;
     for order in 1..6 {
         let stored = format!("pi_{order}");
