@@ -20,6 +20,7 @@ mod shapes;
 mod shops;
 mod stored_ids;
 mod totals;
+mod unlisted_ids;
 
 use discover::{
     Basis, DatabaseInspector, DiscoveredDatabase, ProposedDatabaseMapping, ProposedTableMapping,

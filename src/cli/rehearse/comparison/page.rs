@@ -128,6 +128,9 @@ impl Comparison {
             }
         }
         page.add_table(&["line", "mapped", "evidence"], rows);
+        if Line::ALL.into_iter().any(|line| self.is_unsure(line)) {
+            page.add_paragraph("A ? marks a guess or a contradiction.");
+        }
         page.add_blank_line();
         self.add_history(&mut page);
         self.check.add_to(&mut page);

@@ -37,7 +37,7 @@ pub(crate) const MAX_SEARCHED_TABLES: usize = 8;
 
 /// The number of columns about whose values the provider is asked, and the number of values of each.
 const MAX_ASKED_COLUMNS: usize = 4;
-const ASKED_VALUES: usize = 2;
+pub(crate) const ASKED_VALUES: usize = 3;
 
 /// A place that holds a provider's ids.
 #[derive(Debug, Clone)]
@@ -332,11 +332,37 @@ fn combine(places: &[&IdPlace], cast: &str) -> Option<ColumnRoleSource> {
     })
 }
 
-/// Asks the provider about the columns whose names suggest its ids. Names cannot decide between them, because an
-/// `external_id` may be ours or the provider's.
 fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Vec<IdPlace>> {
+    let may_hold_ids = |column: &CatalogueColumn| {
+        match payments.mapping.field_mapped_to_column(&column.name) {
+            // A service may store the provider's id as its own.
+            Some("id") => column.is_text(),
+            Some(role) => role == "provider_ref",
+            None => is_called_an_id(&payments.table, column),
+        }
+    };
     let mut places: Vec<&Place> = payments.places.iter().collect();
-    places.retain(|place| place.is_column() && may_hold_ids(payments, &place.column));
+    places.retain(|place| place.is_column() && may_hold_ids(&place.column));
+    let is_paid = payments.are_in(sample, &["succeeded"])?;
+    ask_provider_about(sample, places, &is_paid)
+}
+
+/// Returns the text columns of a table whose ids the provider knows, although its list does not show them.
+pub(crate) fn unlisted_ids(sample: &Sample, table: &Table, rows: &[Row]) -> Sampled<Vec<IdPlace>> {
+    let mut places = Place::all(table, rows);
+    places.retain(|place| {
+        place.is_column() && place.column.is_text() && is_called_an_id(table, &place.column)
+    });
+    ask_provider_about(sample, places.iter().collect(), &[])
+}
+
+/// Asks the provider about a few values of each column, those of paid rows first. Names cannot decide between the
+/// columns, because an `external_id` may be ours or the provider's.
+fn ask_provider_about(
+    sample: &Sample,
+    mut places: Vec<&Place>,
+    is_paid: &[bool],
+) -> Sampled<Vec<IdPlace>> {
     places.sort_by_key(|place| {
         let name = place.name();
         (
@@ -344,10 +370,9 @@ fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Ve
             !mentions(name, &[Topic::Provider, Topic::Payment]),
         )
     });
-    let is_paid = payments.are_in(sample, &["succeeded"])?;
     let mut known = Vec::new();
     for place in places.into_iter().take(MAX_ASKED_COLUMNS) {
-        let mut rows: Vec<usize> = place.values.keys().copied().collect();
+        let mut rows = rows_to_ask_about(place);
         rows.sort_by_key(|row| is_paid.get(*row) != Some(&true));
         let ids = rows.into_iter().filter_map(|row| place.text(row));
         for id in ids.take(ASKED_VALUES) {
@@ -355,13 +380,7 @@ fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Ve
                 id: id.clone(),
                 accounts: Vec::new(),
             };
-            if let Some(found) = sample
-                .charges
-                .read(vec![request])?
-                .into_iter()
-                .flatten()
-                .next()
-            {
+            if let [Some(found)] = sample.charges.read(vec![request])?[..] {
                 known.push(IdPlace {
                     place: place.clone(),
                     form: Form::of(&id, found),
@@ -374,27 +393,30 @@ fn columns_known_to_provider(sample: &Sample, payments: &Payments) -> Sampled<Ve
     Ok(known)
 }
 
+/// Returns the rows that have a value, beginning with a few from all over the sample. The newest may all be checkouts
+/// that were never paid.
+pub(crate) fn rows_to_ask_about(place: &Place) -> Vec<usize> {
+    let stride = place.values.len().div_ceil(ASKED_VALUES).max(1);
+    let mut rows: Vec<(usize, usize)> = place.values.keys().copied().enumerate().collect();
+    rows.sort_by_key(|(position, _)| position % stride);
+    rows.into_iter().map(|(_, row)| row).collect()
+}
+
 /// Only what is called an id is sent to the provider.
-fn may_hold_ids(payments: &Payments, column: &CatalogueColumn) -> bool {
+fn is_called_an_id(table: &Table, column: &CatalogueColumn) -> bool {
     let has = |topics: &[Topic]| mentions(&column.name, topics);
-    match payments.mapping.field_mapped_to_column(&column.name) {
-        // A service may store the provider's id as its own.
-        Some("id") => column.is_text(),
-        Some(role) => role == "provider_ref",
-        None => {
-            column.may_be_id()
-                && has(&[Topic::Id])
-                && !has(&[
-                    Topic::Owner,
-                    Topic::Card,
-                    Topic::Refund,
-                    Topic::Log,
-                    Topic::Key,
-                ])
-                && (!column.is_whole() || has(&[Topic::Provider, Topic::Payment]))
-                && !payments.table.is_foreign_key_column(column)
-        }
-    }
+    let other_things = [
+        Topic::Owner,
+        Topic::Card,
+        Topic::Refund,
+        Topic::Log,
+        Topic::Key,
+    ];
+    column.may_be_id()
+        && has(&[Topic::Id])
+        && !has(&other_things)
+        && (!column.is_whole() || has(&[Topic::Provider, Topic::Payment]))
+        && !table.is_foreign_key_column(column)
 }
 
 #[cfg(test)]

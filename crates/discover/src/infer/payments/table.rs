@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use payments::money::Money;
 
 use super::columns::AmountFit;
-use super::ids::{IdPlace, MAX_PLACES, MAX_SEARCHED_TABLES};
+use super::ids::{self, IdPlace, MAX_PLACES, MAX_SEARCHED_TABLES};
 
 use super::pairs::Pair;
 use crate::ask::Answers;
@@ -24,9 +24,6 @@ use crate::sample::{Missing, Sample, Sampled};
 
 /// The maximum number of tables with ids that are searched for the listed charges.
 const MAX_HOLDERS: usize = 12;
-
-/// The number of a table's ids that the provider is asked about, if none of them was listed.
-const ASKED_IDS: usize = 3;
 
 /// A table that holds less than this share of what the best one holds is about some of the payments only.
 const LEAST_SHARE: usize = 4;
@@ -69,8 +66,25 @@ pub(crate) fn find_holders(sample: &Sample) -> Sampled<Vec<Holder>> {
             });
         }
     }
+    if holders.is_empty() && conventional::payments_table(&sample.tables).is_none() {
+        return holders_of_unlisted_ids(sample, &likely);
+    }
     holders.sort_by_cached_key(|holder| (!likely.contains(&&holder.table), holder.table.is_log()));
     holders.truncate(MAX_HOLDERS);
+    Ok(holders)
+}
+
+/// A list of charges may lack the ids that the rows store, as PayPal's lacks those of its orders.
+fn holders_of_unlisted_ids(sample: &Sample, likely: &[&Table]) -> Sampled<Vec<Holder>> {
+    let mut holders = Missing::gather(likely.iter().map(|table| {
+        let rows = sample.newest_rows(table)?;
+        Ok(Holder {
+            table: (*table).clone(),
+            places: ids::unlisted_ids(sample, table, rows)?,
+            rows: rows.to_vec(),
+        })
+    }))?;
+    holders.retain(|holder| !holder.places.is_empty());
     Ok(holders)
 }
 
@@ -231,12 +245,16 @@ impl<'h> Held<'h> {
             .collect();
         let listed = paid.len();
         if let (0, Some(ids)) = (pairs.len(), holder.places.first()) {
-            let asked = ids.place.values.keys().copied().take(ASKED_IDS);
-            let requests = ids.place.texts().take(ASKED_IDS).map(|id| ChargeRequest {
+            let rows_with_ids = ids::rows_to_ask_about(&ids.place).into_iter();
+            let (asked, texts): (Vec<usize>, Vec<String>) = rows_with_ids
+                .filter_map(|row| Some((row, ids.place.text(row)?)))
+                .take(ids::ASKED_VALUES)
+                .unzip();
+            let requests = texts.into_iter().map(|id| ChargeRequest {
                 id,
                 accounts: Vec::new(),
             });
-            let found = asked.zip(charges.read(requests.collect())?);
+            let found = asked.into_iter().zip(charges.read(requests.collect())?);
             pairs.extend(found.filter_map(|(row, charge)| Some(Pair::new(row, charge?))));
             rows.clone_from(&holder.rows);
         }
