@@ -463,7 +463,7 @@ BEGIN
   END IF;
   -- A row with only a date counts as changed at that day's end. The order of a paid one does not wait for that.
   IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at AND NOT unstuck.is_failed_on_statement(t)
-    AND (unstuck.correction(o) = 'waiting_order' AND pg_catalog.clock_timestamp() < t.changed_at) IS NOT TRUE THEN
+    AND (unstuck.correction(o) = 'waiting_order' AND t.is_dated_by_day) IS NOT TRUE THEN
     outcome := 'refused';
     why := pg_catalog.format('A worker may still be running until %s, and could overwrite this change. Wait until then, and look the payment up again.',
       unstuck.shown_time(t.workers_gone_at));

@@ -40,5 +40,9 @@ BEGIN
   IF NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = 'unstuck.target'::pg_catalog.regclass AND a.attname = 'tenant') THEN
     ALTER TYPE unstuck.target ADD ATTRIBUTE tenant text;
   END IF;
+  -- Since version 10. It is true if the payment's last change is known only by its date.
+  IF NOT EXISTS (SELECT 1 FROM pg_catalog.pg_attribute a WHERE a.attrelid = 'unstuck.target'::pg_catalog.regclass AND a.attname = 'is_dated_by_day') THEN
+    ALTER TYPE unstuck.target ADD ATTRIBUTE is_dated_by_day boolean;
+  END IF;
 END
 $target$;

@@ -118,12 +118,16 @@ impl Shop {
 
     /// Opens a shop that has made three ordinary sales.
     async fn finishing_with(finish: &str) -> Self {
+        Box::pin(Self::with_tables(TABLES, finish)).await
+    }
+
+    async fn with_tables(tables: &str, finish: &str) -> Self {
         let stripe = Stripe::start().await;
         let config = format!(
             "[environments.demo]\nkind = 'demo'\nschema = 'shop'\n[policy]\nplan_life = '1h'\ncompare_every = '1s'\n{MAPPING}{finish}"
         );
         let links = "links = { order = 'metadata.order_id', payment = 'metadata.payment_id' }";
-        let mut built = ShopBuilder::new(TABLES, &config)
+        let mut built = ShopBuilder::new(tables, &config)
             .await
             .with_stripe(&stripe, links);
         built.install().await;

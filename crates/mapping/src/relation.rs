@@ -406,7 +406,7 @@ impl<'s> MappedRelation<'s> {
             Some(_) | None => lease_until,
         };
         // A date does not say when in its day the row changed, so the day's end counts.
-        let rest_of_day = if self.is_date(self.last_change_time_source()) {
+        let rest_of_day = if self.changes_by_day() {
             " + interval '1 day'"
         } else {
             ""
@@ -506,6 +506,11 @@ impl<'s> MappedRelation<'s> {
 
     pub(crate) fn is_date(&self, source: Option<&ColumnRoleSource>) -> bool {
         source.is_some_and(|source| self.column_source_type(source) == "date")
+    }
+
+    /// Whether a row's last change is known only by its date.
+    pub(crate) fn changes_by_day(&self) -> bool {
+        self.is_date(self.last_change_time_source())
     }
 
     /// Returns the source of a row's last change time. Without `updated_at` it is `created_at`, so a time window reads

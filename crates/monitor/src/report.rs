@@ -92,22 +92,25 @@ impl AffectedPaymentOutcome {
 
     /// Words the balance of a payment, which is `None` if the payment could not be looked up.
     pub fn from_balance(record: &Record, balance: Option<&Balance>) -> Self {
+        /// The payment that was looked up is the first row of its balance.
+        const OWN_ROW: Option<usize> = Some(0);
+
         if record.status != RecordStatus::Done {
             return Self::Open(balance.map_or(PaymentState::NotKnown, PaymentState::from_balance));
         }
         let Some(balance) = balance else {
             return Self::Unconfirmed;
         };
-        let own = || balance.counted().filter(|entry| entry.row == Some(0));
+        let own = || balance.counted().filter(|entry| entry.row == OWN_ROW);
         let has_only_its_booked_charge = || {
             let mut holding = own().filter(|entry| entry.charge.holds_money());
             holding
                 .next()
-                .is_some_and(|entry| entry.booked_by == Some(0))
+                .is_some_and(|entry| entry.booked_by == OWN_ROW)
                 && holding.next().is_none()
         };
         let lacks_its_order = (balance.discrepancies.iter())
-            .any(|one| one.kind == FindingKind::NoOrder && one.row == Some(0));
+            .any(|one| one.kind == FindingKind::NoOrder && one.row == OWN_ROW);
         match balance.state {
             State::NotKnown => Self::Unconfirmed,
             State::Clear(_) | State::NotFinal | State::Stuck => {

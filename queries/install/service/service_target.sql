@@ -35,7 +35,7 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.amount, upper(l.currency), l.own_provider, l.own_ref,
   l.record_state, EXISTS (SELECT 1 FROM own_payments), {has payments.last}, {has payments.order_id or idempotency_keys.order_id}, {has payments.once},
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
-  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant
+  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant, {has payments.dated}
 FROM line l
 -- if payments.rowless, payments.provider_ref, not distributed
 UNION ALL
@@ -45,7 +45,7 @@ SELECT $1::text, $2::text, c.status, NULL, c.provider_ref, NULL, -1, NULL, NULL,
   c.amount, c.currency, c.provider, NULL,
   NULL, c.payment_id IS NOT NULL, true, false, {has payments.once},
   c.created_at, 0, c.created_at,
-  c.version, {live in staging}, NULL
+  c.version, {live in staging}, NULL, false
 FROM rowless c
 -- end
 LIMIT 1

@@ -87,19 +87,29 @@ async fn a_daily_renewal_is_no_repeated_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_order_is_corrected_before_the_end_of_the_day_on_which_its_payment_counts_as_changed() {
+async fn only_a_date_spares_the_order_of_a_paid_payment_the_wait_for_its_worker() {
     let careful =
         super::direct_writes().replace(r#"late_worker = "guarded""#, "worker_life = '5m'");
-    let mut shop = Box::pin(Shop::finishing_with(&careful)).await;
+
+    let dated = super::TABLES.replace(
+        "changed timestamptz DEFAULT now() - interval '39 minutes'",
+        "changed date DEFAULT current_date",
+    );
+    let mut shop = Box::pin(Shop::with_tables(&dated, &careful)).await;
     shop.charged("a", "paid", "unpaid").await;
-    let tonight =
-        "UPDATE shop.payments SET changed = now() + interval '9 hours' WHERE id = 'pay_a'";
-    shop.ground.run(tonight).await;
     shop.correct(&shop.plan_one("a"));
     assert_eq!(
         shop.rows("a").await,
         "paid pi_a | paid | done 201 | payment.succeeded"
     );
+
+    // A timestamp in a wrong time zone lies in the future too.
+    let mut shop = Box::pin(Shop::finishing_with(&careful)).await;
+    shop.charged("a", "paid", "unpaid").await;
+    let tonight =
+        "UPDATE shop.payments SET changed = now() + interval '9 hours' WHERE id = 'pay_a'";
+    shop.ground.run(tonight).await;
+    assert_eq!(of_steps(&shop.plan_one("a"), "step"), ["nothing"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -57,10 +57,9 @@ pub(super) fn rule_violation_alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                 let (what, consequence) = describe_violations(report);
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
-                let (money, since) = (
-                    report.total_violation_amount(),
-                    Some(snapshot.db_now.min(*since)),
-                );
+                let money = report.total_violation_amount();
+                // A row with only a date counts as changed at that day's end, but no alarm begins in the future.
+                let since = Some(snapshot.db_now.min(*since));
                 let mut alarm = Alarm {
                     consequence,
                     count: u64::try_from(report.violations().len()).unwrap_or(u64::MAX),

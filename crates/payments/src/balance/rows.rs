@@ -295,14 +295,9 @@ impl<'a> Ledger<'a> {
                 && row.state == PaymentRowState::Paid
                 && !is_fee
             {
-                let mut paid_at = row.changed_at.or(row.created_at);
-                // A row with only a date counts as changed at that day's end, so today the charge's time says more.
-                if self
-                    .now
-                    .is_some_and(|now| Some(ORDER_UPDATE_GRACE.after(now)) < paid_at)
-                {
-                    paid_at = charge.made_at().or(paid_at);
-                }
+                // A date does not say when in its day the row was paid, and the charge does.
+                let charged_at = charge.made_at().filter(|_| row.books.is_dated_by_day);
+                let paid_at = charged_at.or(row.changed_at).or(row.created_at);
                 return Some(PaidWithoutOrder {
                     entry,
                     row,

@@ -162,6 +162,9 @@ pub struct Books {
     /// Whether the order has so many payments that some were not read, although they have not failed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_order_cut: bool,
+    /// Whether the row's last change is known only by its date, and so counts as made at that day's end.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_dated_by_day: bool,
 }
 
 /// The refunds that a shop's tables can show.

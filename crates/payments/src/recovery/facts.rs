@@ -109,11 +109,11 @@ impl<'a> Facts<'a> {
 
     /// A row with only a date counts as changed at that day's end. Its order need not wait so long, because a worker that
     /// has marked the payment as paid would only pay the order too.
-    pub fn pays_order_on_day_of_payment(&self, step: &RecoveryStep) -> bool {
+    pub fn pays_order_of_dated_payment(&self, step: &RecoveryStep) -> bool {
         let RecoveryStep::Correct { correction, .. } = step else {
             return false;
         };
-        *correction == Correction::WaitingOrder && self.now < self.detail.record.changed_at
+        *correction == Correction::WaitingOrder && self.detail.mapping.is_dated_by_day
     }
 
     pub fn late_worker(&self) -> Option<Wait> {
