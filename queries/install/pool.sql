@@ -121,6 +121,9 @@ BEGIN
     CONTINUE WHEN unstuck.service_holders(unstuck.refs(charge)) @? '$.*[0]';
     RETURN pg_catalog.format('Charge %s fits this payment, and no row records it. Finish the payment that it belongs to first.', charge ->> 'ref');
   END LOOP;
+  IF e.steps @> '[{"asked": "further charges"}]' THEN
+    RETURN pg_catalog.format('Lookup %s was made before the charges that fit this payment were recorded. Look the payment up again.', e.id);
+  END IF;
   RETURN NULL;
 END
 $body$;

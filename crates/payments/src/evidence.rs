@@ -11,6 +11,7 @@ use super::ids::{
 use super::money::Money;
 use super::time::{self, Instant};
 
+mod abridged;
 mod adding;
 mod amounts;
 mod attribution;

@@ -405,6 +405,7 @@ struct FinishCommandLogEvent<'a> {
 
 /// Converts the result of a provider lookup to the JSON form that the database stores.
 fn evidence_to_json(evidence: &Evidence) -> Value {
+    let evidence = evidence.abridged();
     let (outcome, absence, why, observed) = match &evidence.outcome {
         LookupOutcome::Found {
             observed,

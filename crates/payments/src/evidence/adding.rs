@@ -122,7 +122,7 @@ impl Evidence {
     pub fn kept_for_request(&self) -> Self {
         let mut kept = Self {
             id: None,
-            ..self.clone()
+            ..self.abridged().into_owned()
         };
         if let LookupOutcome::Found { observed, .. } = &mut kept.outcome {
             for charge in observed {

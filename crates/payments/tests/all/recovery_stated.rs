@@ -167,3 +167,46 @@ proptest! {
         }
     }
 }
+
+/// A lookup with 100 paid charges and one declined, of which nothing but the amount and time are known.
+fn lookup_at_one_price() -> Evidence {
+    let charge = |number| {
+        let class = match number {
+            100 => ChargeStatusClass::Failed,
+            _ => ChargeStatusClass::Succeeded,
+        };
+        let mut charge =
+            ObservedCharge::with_id_only(ProviderRef::new(format!("ch_{number}")), class);
+        charge.details.found_by = payments::evidence::ChargeMatchBasis::AmountAndTime;
+        charge
+    };
+    sample_lookup_with_charges(1, (0..=100).map(charge).collect())
+}
+
+#[test]
+fn a_stored_lookup_keeps_the_stated_charge_and_some_of_each_status() {
+    let mut lookup = lookup_at_one_price();
+    lookup.add_statement(CheckedStatement::new(Statement::Charge(ProviderRef::new(
+        "ch_77",
+    ))));
+    let stored = lookup.abridged();
+    let ids: Vec<&str> = (stored.charges().iter())
+        .map(|charge| charge.provider_ref.as_str())
+        .collect();
+    assert_eq!(
+        ids,
+        ["ch_0", "ch_1", "ch_2", "ch_3", "ch_4", "ch_77", "ch_100"]
+    );
+}
+
+#[test]
+fn a_none_that_may_be_written_is_stored_with_every_charge() {
+    let stored_charges = |after: &[&str]| {
+        let mut checked = CheckedStatement::new(Statement::NoCharge);
+        checked.after = after.iter().copied().map(ProviderRef::new).collect();
+        let mut lookup = lookup_at_one_price();
+        lookup.add_statement(checked);
+        lookup.abridged().charges().len()
+    };
+    assert_eq!((stored_charges(&[]), stored_charges(&["ch_9"])), (101, 6));
+}
