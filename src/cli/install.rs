@@ -398,7 +398,7 @@ async fn environment_to_install(
     let expected = common.environment.as_ref();
     let expected = expected.or(configured.map(|own| &own.name));
     let stored = match owner_connection_options(settings, variable).await {
-        Ok(options) => install::stored_environment(&options).await,
+        Ok(options) => install::stored_environment(&options).await?,
         Err(InstallError::NoAddress) => return Err(InstallError::EnvironmentNotRead),
         Err(error) => return Err(error),
     };

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
     /// The connection could not be opened, or was lost.
-    #[error("the database does not respond: {why}")]
+    #[error("no connection to the database: {why}")]
     Unreachable {
         /// The cause, without any password or other secret.
         why: String,

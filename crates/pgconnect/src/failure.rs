@@ -13,7 +13,7 @@ use super::password::Password;
 /// Why no session could be opened. No text holds a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConnectError {
-    #[error("the database does not respond: {why}")]
+    #[error("no connection to the database: {why}")]
     Unreachable { why: String },
     #[error("the database reported an error: {meaning} (SQLSTATE {sqlstate})")]
     Refused { sqlstate: String, meaning: String },

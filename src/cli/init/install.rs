@@ -109,9 +109,9 @@ impl Request<'_> {
         };
         let options = install::owner_connection_options(Some(settings), &variable).await;
         let options = options.map_err(|why| why.to_string())?;
-        read_logins(&options).await.map_err(|why| why.to_string())?;
+        let stored = stored_environment(&options).await;
         // An address that leads to another environment must not give it this one's name.
-        if let Some(stored) = stored_environment(&options).await
+        if let Some(stored) = stored.map_err(|why| why.to_string())?
             && Some(&stored) != settings.environment.as_ref()
         {
             return Err(format!("that database is installed as {}.", stored.name));

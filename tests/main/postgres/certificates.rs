@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use demo::cluster::{Cluster, PostgresServerSource};
 use sqlx::ConnectOptions as _;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use super::connecting::{address, reached};
 use crate::support::cluster;
@@ -234,7 +235,11 @@ async fn a_remote_server_is_verified_unless_sslmode_is_written() {
         for remedy in ["export PGSSLROOTCERT=FILE", "export PGSSLMODE=require"] {
             assert!(text.contains(remedy), "{words:?}: {text}");
         }
+        assert!(!text.contains("does not respond"), "{words:?}: {text}");
     }
+    let owner = Place::new().with("UNSTUCK_INSTALL_DATABASE_URL", &at("db.example"));
+    let text = printed(&owner, &["install", "--apply"]);
+    assert!(text.contains("export PGSSLROOTCERT=FILE"), "{text}");
 
     let doctor = |host: &str, variable: &str, value: &str| {
         printed(&place(host).with(variable, value), &["doctor", "--verbose"])
@@ -422,4 +427,36 @@ async fn a_certificate_is_taken_where_psql_takes_it_and_refused_with_a_reason_wh
         assert_eq!(ours.is_ok(), is_trusted, "{ours:?}");
         assert!(ours.err().is_none_or(|why| why.contains("verify-full")));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_providers_rejected_certificate_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    Office(folder.path().to_owned()).authority("own", "localhost", "");
+    let mut server = tokio::process::Command::new("openssl")
+        .args("s_server -accept 127.0.0.1:0 -www -key own.key -cert own.crt".split(' '))
+        .current_dir(folder.path())
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    let mut said = BufReader::new(server.stdout.take().unwrap()).lines();
+    let address = loop {
+        let line = said.next_line().await.unwrap().unwrap();
+        if let Some(address) = line.strip_prefix("ACCEPT ") {
+            break address.to_owned();
+        }
+    };
+    let ground = Ground::new(Tables::Installed).await;
+    let place = Place::new()
+        .file(
+            "unstuck.toml",
+            &format!("[providers.stripe]\nbase_url = 'https://{address}'\nsecret_env = 'KEY'\n"),
+        )
+        .with("KEY", "rk_test_1")
+        .with("UNSTUCK_DATABASE_URL", &ground.url());
+    let text = printed(&place, &["doctor"]);
+    assert!(text.contains("certificate was rejected"), "{text}");
 }

@@ -7,10 +7,11 @@ mod login;
 mod paced;
 mod status;
 
-use std::fmt;
+use std::error::Error;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use std::{fmt, io};
 
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use reqwest::{Client, RequestBuilder, Url, redirect, retry};
@@ -85,9 +86,13 @@ pub enum ProviderRequestError {
     /// The request was not sent, because it could not be built.
     #[error("the request was not sent, because the id would change its address")]
     NotSent,
-    /// No server responded at the address, or its certificate was rejected.
     #[error("no connection to the provider")]
     NoConnection,
+    #[error(
+        "the provider's certificate was rejected. Check this machine's clock, and if a proxy inspects the traffic, add \
+         its root certificate to those of the system"
+    )]
+    CertificateRejected,
     #[error("timeout: the provider did not send a complete response in time")]
     TimedOut,
     /// The body ended early or was garbled.
@@ -296,12 +301,25 @@ impl ReadOnlyHttpClient {
 fn classify_transport_error(error: &reqwest::Error) -> ProviderRequestError {
     if error.is_timeout() {
         ProviderRequestError::TimedOut
+    } else if is_certificate_error(error) {
+        ProviderRequestError::CertificateRejected
     } else if error.is_connect() {
         ProviderRequestError::NoConnection
     } else if error.is_builder() {
         ProviderRequestError::NotSent
     } else {
         ProviderRequestError::CutOff
+    }
+}
+
+fn is_certificate_error(error: &(dyn Error + 'static)) -> bool {
+    if let Some(rustls::Error::InvalidCertificate(_)) = error.downcast_ref() {
+        return true;
+    }
+    // The source of an IO error skips the error that it wraps.
+    match error.downcast_ref().and_then(io::Error::get_ref) {
+        Some(wrapped) => is_certificate_error(wrapped),
+        None => error.source().is_some_and(is_certificate_error),
     }
 }
 

@@ -255,16 +255,20 @@ pub async fn read_database_role_name_suffix(options: &StoreOptions) -> Result<St
 
 /// Returns the environment's name and kind as an earlier installation of schema `unstuck` stored them, or `None` if
 /// they cannot be read.
-pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
+///
+/// # Errors
+/// No connection.
+pub async fn stored_environment(options: &StoreOptions) -> Result<Option<Environment>, StoreError> {
     const STORED_ENVIRONMENT_SQL: &str =
         "SELECT ARRAY[e.name::text, e.kind::text] FROM unstuck.environment e";
-    let [name, kind]: [String; 2] = fetch_scalar_as_installer(options, STORED_ENVIRONMENT_SQL)
-        .await
-        .ok()?;
-    Some(Environment {
-        name,
-        kind: kind.parse().ok()?,
-    })
+    let mut session = options.open_session(INSTALLER_APPLICATION_NAME).await?;
+    let row = session.connection.fetch_one(STORED_ENVIRONMENT_SQL).await;
+    session.close().await;
+    let stored = row.and_then(|row| row.try_get::<[String; 2], _>(0)).ok();
+    Ok(stored.and_then(|[name, kind]| {
+        let kind = kind.parse().ok()?;
+        Some(Environment { name, kind })
+    }))
 }
 
 /// Returns the names of the database users that can log in.

@@ -163,7 +163,11 @@ impl ProviderRequestError {
     /// Whether a request about another payment would probably fail too.
     fn shows_outage(&self) -> bool {
         match self {
-            Self::NoConnection | Self::TimedOut | Self::CutOff | Self::Login(_) => true,
+            Self::NoConnection
+            | Self::CertificateRejected
+            | Self::TimedOut
+            | Self::CutOff
+            | Self::Login(_) => true,
             Self::NotSent | Self::TooLarge | Self::BadSignature | Self::Repeated => false,
         }
     }
