@@ -159,3 +159,27 @@ async fn a_read_during_which_the_server_warns_is_not_known() {
         assert!(!warned.output.contains("Erika"), "{warned:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_warning_that_a_session_gives_only_once_costs_no_answer() {
+    let mut ground = Ground::new(Tables::Plain).await;
+    let tables = "CREATE TABLE kept (id text PRIMARY KEY, state text, made timestamptz);
+        INSERT INTO kept VALUES ('pay_1234', 'paid', now() - interval '1 hour');
+        CREATE FUNCTION warns_once(id text) RETURNS boolean STABLE LANGUAGE plpgsql AS $$ BEGIN
+          IF current_setting('session.has_warned', true) IS DISTINCT FROM 'yes' THEN RAISE WARNING 'version mismatch'; END IF;
+          RETURN set_config('session.has_warned', 'yes', false) IS NOT NULL;
+        END $$;
+        CREATE VIEW pays AS SELECT * FROM kept WHERE warns_once(id);
+        GRANT SELECT ON pays TO PUBLIC";
+    ground.run(tables).await;
+    let config = "[environments.demo]\nkind = 'demo'\n[schemas.shop.tables.payments]\nfrom = 'pays'\n\
+        id = 'id'\nstatus = 'state'\nopen = ['open']\nsucceeded = ['paid']\ncreated_at = 'made'\n";
+    let place = Place::new().file("unstuck.toml", config);
+    let ticket =
+        (place.with("UNSTUCK_DATABASE_URL", &ground.url())).run(&["triage", "pay_1234", "--json"]);
+    assert!(ticket.json()["verdict"].is_string(), "{ticket:?}");
+    assert!(
+        !format!("{ticket:?}").contains("sent a warning"),
+        "{ticket:?}"
+    );
+}

@@ -94,12 +94,9 @@ impl ReadOnlyConnection {
             self.warnings.during(&what, sending).await;
         let earlier = self.fetched.len();
         let reached = self.store_batch_results(&parts, results, waiting);
-        if let Some(warning) = warning {
-            match self.fetched.get_mut(earlier) {
-                Some(only) if count == 1 => only.rows = Err(warning),
-                // Each request is sent alone when it is asked for, which shows the one that the warning is about.
-                Some(_) | None => self.fetched.truncate(earlier),
-            }
+        if warning.is_some() {
+            // Each request is sent again when it is asked for, which shows the one that the warning is about.
+            self.fetched.truncate(earlier);
         }
         let Some(error) = error else { return };
         match (reached, waiting.pop_front()) {

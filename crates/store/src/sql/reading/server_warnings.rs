@@ -1,7 +1,8 @@
 //! Notices a warning that the server sends during a read.
 //!
 //! A server can leave rows out and only warn, as Citus does for a shard that it cannot read. sqlx reports a warning only as
-//! a `tracing` event, so a read runs under a subscriber of its own.
+//! a `tracing` event, so a read runs under a subscriber of its own. A batch that was warned about is read once more,
+//! because a session gives some harmless warnings only once, such as that of a collation's version.
 
 use std::fmt::Debug;
 use std::sync::{Arc, LazyLock, Mutex};
