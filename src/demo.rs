@@ -28,10 +28,10 @@ use demo::world::{
     self, ApproverInvitation as SecondOperatorFile, DemoEnvironment, DemoEnvironmentOptions, Pace,
 };
 use document::Document;
+use engine::account;
+use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::lookup::account;
-use engine::lookup::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
 use engine::watch::observer::Observer;
 use engine::watch::rule_checker::{RuleChecker, RunKind};

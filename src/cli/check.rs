@@ -19,8 +19,9 @@ use crate::shell::open::ConsoleSetupAndConnections;
 use crate::shell::poll;
 use config::settings::Settings;
 use console::ConsoleSettings;
+use engine::account::ReconciliationPersistence;
 use engine::clock;
-use engine::live::{ReconciliationPersistence, ReconciliationRunMode};
+use engine::live::ReconciliationRunMode;
 use engine::watch::observer::SnapshotDetailLevel;
 use monitor::alarm::{self, AlarmAssessment, Level};
 use monitor::approvals::{

@@ -11,12 +11,13 @@ use config::settings::{Settings, SettingsError};
 use console::data::lesson::PracticeDrillCatalogue;
 use console::data::team::TeamSettings;
 use console::data::{ApproverConsoleAvailability, ConsoleSettings};
-use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use engine::lookup::account::ProviderAccountContext;
+use engine::account::ProviderAccountContext;
+use engine::account::ReconciliationPersistence;
+use engine::item_storage::LocalState;
+use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::readiness::ReadinessCheck;
 use engine::service_store::ServiceStore;
 use engine::watch::changes::DeployChangeFeed;
-use engine::watch::item_storage::LocalState;
 use engine::watch::observer::Observer;
 use engine::watch::open_violations::ViolationMemory;
 use engine::watch::responses::HttpResponseCountFeed;
@@ -317,7 +318,7 @@ fn build_provider_account(
     let names = settings.providers.iter().map(|other| other.name.clone());
     let mut unselected_databases = settings.environments_sharing_provider(provider.name());
     unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
-    ProviderAccountContext::new(engine::lookup::account::ProviderAccountSetup {
+    ProviderAccountContext::new(engine::account::ProviderAccountSetup {
         peers: usable
             .iter()
             .filter(|other| other.name() != provider.name())

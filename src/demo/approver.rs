@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::shell::group::approval_requests;
 use console::effect::ReviewSubject;
+use engine::account::ProviderAccountContext;
 use engine::act::session::OperatorSession;
 use engine::group::BulkApprovalJob;
-use engine::lookup::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
 use guard::plan::OperatorInput;
 use guard::saved_plan::{ApprovalReview, ApprovalVerdict, PlanStepStatus};

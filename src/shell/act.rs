@@ -20,11 +20,11 @@ use console::msg::{
     Msg, OperatorActionResult, PanelResponse, PlanDialogResponse, RefundList, ReportDraft,
     ReportStatus, TicketScreenResponse,
 };
+use engine::account::ProviderAccountContext;
 pub use engine::act::executor::LookupStorage;
 use engine::act::session::OperatorSession;
 use engine::act::worker::{ActionReport, Worker};
 use engine::clock;
-use engine::lookup::account::ProviderAccountContext;
 use engine::report::{IncidentReportScope, ReportError, gather_incident_report};
 use engine::watch::observer::Observer;
 use engine::watch::poller::ConnectedStoreReceiver;

@@ -18,7 +18,7 @@ use console::multi_database::MultiDatabaseConsole;
 use console::ui::theme::ThemeOrigin;
 use console::ui::{Mouse, Theme};
 use console::{ConsoleSettings, Model, Msg};
-use engine::lookup::account::ProviderAccountContext;
+use engine::account::ProviderAccountContext;
 use engine::watch::observer::Observer;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,

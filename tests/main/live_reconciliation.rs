@@ -24,9 +24,10 @@ mod stripe_chain;
 
 use std::sync::Arc;
 
+use engine::account::ReconciliationPersistence;
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
-use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::service_store::ServiceStore;
 use payments::policy::Policy;
 use payments::time::Seconds;

@@ -8,7 +8,7 @@ mod ownership;
 
 use std::sync::Arc;
 
-use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::lookup::ask_provider::ask_provider_about_payments;
 use engine::lookup::mode::LookupMode;
 use engine::service_store::ServiceStore;

@@ -1,19 +1,38 @@
 //! Everything that reads from or writes to a database or a provider, without any user interface.
 //!
 //! The console and the commands are two front ends of this crate. It owns the clock, and it reports
-//! through its own result and event types.
+//! through its own result and event types. Each module uses only those that are listed above it.
 
-pub mod act;
+// Plumbing
 pub mod batches;
 pub mod clock;
 #[cfg(debug_assertions)]
 mod fault;
-pub mod group;
+
+// One database
+pub mod service_store;
+
+// What is kept between runs
+pub mod item_storage;
+
+// One account at a provider
+pub mod account;
+
+// Reading the provider
 pub mod live;
 pub mod lookup;
-pub mod readiness;
-pub mod rehearse;
-pub mod report;
-pub mod service_store;
+
+// Tickets and polls
 pub mod support;
 pub mod watch;
+
+// Changes
+pub mod act;
+pub mod group;
+
+// Rehearsals
+pub mod rehearse;
+
+// What is concluded from all of these
+pub mod readiness;
+pub mod report;

@@ -12,14 +12,11 @@ use std::time::Duration;
 use futures_util::future::{OptionFuture, join, select_all};
 use tokio::sync::watch;
 
+use crate::account::ProviderAccountContext;
+use crate::account::databases::{SharedDatabases, SlowDatabasePolicy};
+use crate::account::missed_event::{explain_findings, read_endpoint};
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::missed_event::{explain_findings, read_endpoint};
 use crate::service_store::ServiceStore;
-use crate::watch::item_storage::LocalState;
-pub use databases::MAX_CLOCK_SKEW;
-pub(crate) use databases::SharedDatabases;
-use databases::SlowDatabasePolicy;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
 pub(crate) use listing::{list_accounts_for_lookup, list_charges_for_lookup};
@@ -36,21 +33,16 @@ use reconcile::{
 pub use slices::MAX_PAGES_PER_WINDOW;
 use slices::SliceQueue;
 use steps::{ListingUser, ReconciliationWorker, Stretch};
-pub(crate) use storage::ReconciliationStorage;
-pub use storage::storage_key;
 pub(crate) use turns::CONCURRENT_ACCOUNTS;
 
 mod by_request_key;
 mod by_row;
-mod databases;
 mod feed;
 mod judging;
 mod listing;
 mod recheck;
-pub mod sample;
-mod slices;
-mod steps;
-mod storage;
+pub(crate) mod slices;
+pub(crate) mod steps;
 mod turns;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
@@ -93,15 +85,6 @@ pub enum ReconciliationRunMode {
     UntilComplete,
     /// Reconciliation keeps running until the console is closed.
     Continuous,
-}
-
-/// Selects whether the state of reconciliation is kept after the program ends.
-#[derive(Debug, Clone)]
-pub enum ReconciliationPersistence {
-    Memory,
-    /// The reconciliation state is stored in the database schema `unstuck`, or locally if the database user
-    /// lacks the privileges for that.
-    Stored(LocalState),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,29 +4,23 @@
 //! Plans, tickets, reports and the final check before a change all call [`look_up_payments`], so they send
 //! the same queries about a payment.
 
-pub mod account;
 pub mod ask_provider;
-pub mod calibration;
 pub(crate) mod connected;
-pub(crate) mod missed_event;
 pub mod mode;
 pub(crate) mod other_providers;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
-mod repeats;
-pub(crate) mod request_keys;
 pub mod rowless;
-pub mod sent_keys;
 pub(crate) mod unowned;
 
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
+use crate::account::missed_event::{FinishedLookup, add_events};
+use crate::account::{ProviderAccountContext, repeats};
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::ask_provider_about_payments;
-use crate::lookup::missed_event::{FinishedLookup, add_events};
 use crate::lookup::mode::{LookupMode, LookupPurpose};
 use crate::lookup::other_providers::ask_other_providers;
 use crate::lookup::paid_siblings::add_charges_of_paid_siblings;

@@ -15,8 +15,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
+use crate::item_storage::{ItemStorage, LocalState, StorageError};
 use crate::service_store::ServiceStore;
-use crate::watch::item_storage::{ItemStorage, LocalState, StorageError};
 use monitor::readiness::Readiness;
 use monitor::readiness::comparison::{Attempt, Comparison, Occasion};
 use monitor::store_error::StoreError;

@@ -3,11 +3,10 @@
 //! The real lookup and recovery table run on a store that reads those payments as a crash would have left them
 //! (`SimulatedCrash`), so neither has a case for the rehearsal.
 
-mod crash;
 mod events;
 mod look_up;
-
-pub(crate) use crash::SimulatedCrash;
+pub mod sample;
+pub mod sent_keys;
 
 use std::collections::BTreeMap;
 use std::slice;
@@ -22,9 +21,10 @@ use rehearsal::look_up::{RehearsalVerdict, RehearsedLookUpResult};
 use rehearsal::report::{RehearsalDifference, RehearsalReport, RehearsalReportBuilder};
 use rehearsal::writes::{RecoveryStepRehearsal, WrittenBy};
 
+use crate::account::calibration::calibrate_provider;
 use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::lookup::calibration::calibrate_provider;
+use crate::service_store::crash::SimulatedCrash;
 use look_up::look_up_after_crash;
 
 /// The number of payments that are looked up together. They share the provider's lists of charges and, where an index

@@ -1,12 +1,13 @@
 //! One service's database as this process knows it: its store, its configuration, and what lookups have revealed.
 
+pub(crate) mod crash;
 mod learned;
 mod settings;
 
 use std::ops::Deref;
 use std::sync::Arc;
 
-use crate::rehearse::SimulatedCrash;
+use crash::SimulatedCrash;
 use guard::record_history::RecordWithHistory;
 use learned::LearnedIds;
 use mapping::Mapping;

@@ -3,7 +3,6 @@
 pub(crate) mod acknowledged_violations;
 pub mod background_lookups;
 pub mod changes;
-pub mod item_storage;
 pub mod observer;
 pub mod open_violations;
 pub mod poller;

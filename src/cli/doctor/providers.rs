@@ -4,7 +4,7 @@
 use super::{DoctorCheckOutcome, DoctorFinding};
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::lookup::calibration::calibrate_provider;
+use engine::account::calibration::calibrate_provider;
 use engine::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::LookUpCalibrationResult;

@@ -8,7 +8,7 @@ use crate::cli::out::{Failure, Out};
 use config::settings::Settings;
 use discover::presets::{self, Preset, PresetMatch};
 use discover::{STRIPE, provider_section, write};
-use engine::lookup::calibration::calibrate_provider;
+use engine::account::calibration::calibrate_provider;
 use engine::service_store::ServiceStore;
 use payments::calibration::ProviderCalibrationReport;
 use payments::environment::LiveOrTestMode;

@@ -12,7 +12,7 @@ use config::settings::Settings;
 use discover::DatabaseInspector;
 use engine::act::session::OperatorSession;
 use engine::clock;
-use engine::live::sample::{check_rules_of_small_tables, judge_sample};
+use engine::rehearse::sample::{check_rules_of_small_tables, judge_sample};
 use mapping::{ColumnRoleSource, ColumnSourceWithConfigLine, Mapping, Relation};
 use monitor::alarm::Level;
 use monitor::snapshot::Signal;

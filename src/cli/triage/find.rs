@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::choices::Choices;
 use crate::cli::out::Failure;
+use engine::account::ProviderAccountContext;
 use engine::clock;
-use engine::lookup::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
 use engine::support::customer_search;
 use monitor::store_error::StoreError;

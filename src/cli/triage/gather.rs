@@ -9,7 +9,7 @@ use super::find::{Lookup, Question, Reader, Search, TriageSearchError};
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
-use engine::lookup::account::ProviderAccountContext;
+use engine::account::ProviderAccountContext;
 use engine::service_store::ServiceStore;
 use engine::support::inquiry::{SupportCaseData, look_up_support_case_payments};
 use engine::support::payer::list_charges_of_payer;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::find::{Question, Search, TriageSearchError};
+use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::lookup::account::ProviderAccountContext;
 use engine::lookup::rowless;
 use engine::service_store::ServiceStore;
 use engine::support::find_charge::{FoundCharge, find_charge};

@@ -52,12 +52,12 @@ impl HeadlessConsole {
             .into_iter()
             .collect(),
         };
-        let in_memory = engine::lookup::account::ProviderAccountSetup::in_memory(
+        let in_memory = engine::account::ProviderAccountSetup::in_memory(
             Arc::new(adapter),
             "demo",
             store.clone(),
         );
-        let provider = engine::lookup::account::ProviderAccountContext::new(in_memory);
+        let provider = engine::account::ProviderAccountContext::new(in_memory);
         let polling = poll::start_polling(
             engine::watch::observer::Observer::new(
                 store,

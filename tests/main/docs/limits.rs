@@ -148,7 +148,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Difference between this machine's clock and the database's.",
-                    seconds(engine::live::MAX_CLOCK_SKEW.0),
+                    seconds(engine::account::databases::MAX_CLOCK_SKEW.0),
                 ),
                 (
                     "Charges that disagree with your rows or are not final. With more, the comparison stops fetching new charges from the provider.",

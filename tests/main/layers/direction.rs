@@ -18,6 +18,18 @@ const ORDERED_CRATES: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "crates/engine/src/",
+        &[
+            "service_store",
+            "account",
+            "live",
+            "lookup",
+            "act",
+            "group",
+            "report",
+        ],
+    ),
+    (
         "crates/provider/src/",
         &[
             "adapter",

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::lookup::account::ProviderAccountContext;
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 use super::{HOUR, Shop, findings, reconciler, setup};

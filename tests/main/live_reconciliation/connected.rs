@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::lookup::account::ProviderAccountContext;
 use engine::lookup::ask_provider::ask_provider_about_payments;
 use engine::lookup::mode::LookupMode;
 use engine::service_store::ServiceStore;

@@ -5,9 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
 
+use engine::account::ReconciliationPersistence;
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::clock;
-use engine::live::{Reconciler, ReconciliationPersistence, ReconciliationRunMode};
-use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
+use engine::live::{Reconciler, ReconciliationRunMode};
 use engine::service_store::ServiceStore;
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};

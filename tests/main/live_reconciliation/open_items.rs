@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use engine::live::{Reconciler, ReconciliationPersistence};
-use engine::watch::item_storage::LocalState;
+use engine::account::ReconciliationPersistence;
+use engine::item_storage::LocalState;
+use engine::live::Reconciler;
 use serde_json::{Value, json};
 
 use super::check::{ACKNOWLEDGE, check, run};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::account::ProviderAccountContext;
 use engine::live::{Reconciler, ReconciliationFeed, ReconciliationRunMode};
-use engine::lookup::account::ProviderAccountContext;
 use engine::watch::observer::{Observer, SnapshotDetailLevel};
 use engine::watch::sources::ExternalDataSources;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use engine::live::storage_key;
+use engine::account::storage::storage_key;
 use engine::service_store::ServiceStore;
 use pgconnect::PgConnectionSettings;
 use provider::{HttpProvider, ProviderRequestLimits};

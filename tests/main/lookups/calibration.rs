@@ -1,6 +1,6 @@
 //! An empty response counts only after the provider has found payments that are known to be paid.
 
-use engine::lookup::calibration::calibrate_provider;
+use engine::account::calibration::calibrate_provider;
 use payments::evidence::{AbsenceCertainty, LookUpCalibrationResult};
 use serde_json::json;
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use engine::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::act::executor::LookupStorage;
 use engine::act::session::OperatorSession;
 use engine::group::PlanningJob;
-use engine::lookup::account::{ProviderAccountContext, ProviderAccountSetup};
 use engine::lookup::ask_provider::ask_provider_about_payments;
 use engine::lookup::look_up_idempotency_records;
 use engine::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};

@@ -1,7 +1,7 @@
 //! Every id that a shop may store leads to the money.
 
+use engine::account::calibration::calibrate_provider;
 use engine::clock;
-use engine::lookup::calibration::calibrate_provider;
 use payments::evidence::{AbsenceCertainty, ChargeStatusClass, DisputeState, RefundState};
 use payments::ids::ProviderRef;
 use payments::query::TimeWindow;

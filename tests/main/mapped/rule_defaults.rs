@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use engine::item_storage::LocalState;
 use engine::service_store::ServiceStore;
-use engine::watch::item_storage::LocalState;
 use engine::watch::observer::{Observer, SnapshotDetailLevel};
 use engine::watch::open_violations::ViolationMemory;
 use engine::watch::sources::ExternalDataSources;

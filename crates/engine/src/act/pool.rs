@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::session::OperatorSession;
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::unowned::list_unowned_charges;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;

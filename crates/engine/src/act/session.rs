@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex};
 
 use super::pool::OpenPayments;
 use super::statement::{Answer, SessionStatements};
+use crate::account::ProviderAccountContext;
 use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::ask_provider::load_state_and_calibrate;
 use crate::lookup::mode::{LookupMode, LookupPurpose};
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};

@@ -7,8 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::pool::{LookedUp, PoolReading};
 use super::session::OperatorSession;
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::mode::LookupMode;
 use crate::lookup::other_providers::ask_other_providers;
 use crate::lookup::{LookupError, has_adapter, provider_query_for_record};

@@ -9,7 +9,7 @@ use super::executor::{
     ExecutionResult, FinalProviderCheck, LookupStorage, find_stored_lookup, not_sent_outcome,
 };
 use super::session::OperatorSession;
-use crate::lookup::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 use crate::lookup::mode::LookupMode;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::search_database_then_providers;

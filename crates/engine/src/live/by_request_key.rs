@@ -6,10 +6,10 @@ use payments::evidence::ObservedCharge;
 use reconcile::shared::Shared;
 use reconcile::{DatabaseRowMatches, ReconciliationState};
 
-use super::databases::MAX_CHARGES_PER_QUERY;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::mode::EvidenceFreshness;
-use crate::lookup::request_keys::{can_tie, find_ties, is_unlinked};
+use crate::account::EvidenceFreshness;
+use crate::account::ProviderAccountContext;
+use crate::account::databases::MAX_CHARGES_PER_QUERY;
+use crate::account::request_keys::{can_tie, find_ties, is_unlinked};
 
 /// `matches` holds what each database has returned for `charges`. A tie is never saved, so it ends if a second row
 /// gets the key.

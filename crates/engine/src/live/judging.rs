@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 use super::by_request_key;
-use super::databases::SharedDatabases;
-use crate::lookup::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
+use crate::account::databases::SharedDatabases;
 use payments::record::Choice;
 use payments::time::Instant;
 use reconcile::{DatabaseRowMatches, ReconciliationState};

@@ -11,11 +11,11 @@ use reconcile::{
     TURNS_PER_STEP, TurnOutcome, merge_touching_windows,
 };
 
-use super::databases::SlowDatabasePolicy;
 use super::slices::SliceQueue;
 use super::steps::{ListingUser, ReconciliationWorker, Stretch};
+use crate::account::ProviderAccountContext;
+use crate::account::databases::SlowDatabasePolicy;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 
 /// Lists periods, newest first, until `budget` is used up. Returns what they add to the evidence.
 ///

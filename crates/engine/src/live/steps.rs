@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 
-use super::databases::{SharedDatabases, match_charges_and_check_clock};
 use super::judging;
 use super::slices::{ListedPages, SliceQueue, split_into_slices};
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::calibration::calibrate_provider;
+use crate::account::ProviderAccountContext;
+use crate::account::calibration::calibrate_provider;
+use crate::account::databases::{SharedDatabases, match_charges_and_check_clock};
 use crate::service_store::ServiceStore;
 use payments::evidence::LookUpCalibrationResult;
 use payments::ids::ProviderAccount;

@@ -20,15 +20,15 @@ use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage};
 use payments::query::ProviderLookUpQuery;
 
-use super::account::ProviderAccountContext;
 use super::mode::{LookupMode, LookupPurpose};
+use crate::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use batch::BatchLookup;
 use open_charges::{OpenCharges, ReadingsById};
 use own_charges::{OwnCharges, Subject};
 
 pub(crate) use batch::load_state_and_calibrate;
-pub(crate) use shared::{MIN_PAYMENTS_TO_SHARE, PlannedCharge, ReadAhead, ReadAheadRequest};
+pub(crate) use shared::{PlannedCharge, ReadAhead, ReadAheadRequest};
 
 /// Every charge that may belong to one payment's order, before the database has said whose each is.
 struct OrderCharges<'q> {

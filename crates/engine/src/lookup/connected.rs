@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 use crate::clock;
 use crate::live::CONCURRENT_ACCOUNTS;
 use payments::ids::{ProviderAccount, ProviderRef};

@@ -1,16 +1,7 @@
 //! What a caller says about a lookup: how fresh it has to be, and what it is for.
 
 use super::ask_provider::ReadAhead;
-
-/// Selects whether a lookup may rely on saved charge evidence, which any operator can overwrite.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum EvidenceFreshness {
-    /// Charges that were fetched and saved earlier may be used. This is enough for screens, tickets and planning.
-    Saved,
-    /// Every charge is read from the provider now, and the absence of a charge is proven only by lists that this
-    /// process has fetched. This is required for changing a payment or approving a change.
-    Fresh,
-}
+pub use crate::account::EvidenceFreshness;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LookupPurpose {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use super::account::ProviderAccountContext;
 use super::ask_provider::ask_provider_about_payments;
 use super::mode::{LookupMode, LookupPurpose};
+use crate::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use payments::evidence::Evidence;
 use payments::query::ProviderLookUpQuery;

@@ -6,10 +6,13 @@ use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
 use payments::record::OtherPurchases;
 
-use crate::act::session::RecordLookupResult;
+use payments::evidence::Evidence;
 
 /// Searches for the records of these lookups.
-pub(crate) async fn search_after(store: &ServiceStore, lookups: &mut [RecordLookupResult]) {
+pub(crate) async fn search_after<E>(
+    store: &ServiceStore,
+    lookups: &mut [Result<(RecordWithHistory, Evidence), E>],
+) {
     let records = lookups.iter_mut().flatten().map(|(record, _)| record);
     search(store, records.collect()).await;
 }

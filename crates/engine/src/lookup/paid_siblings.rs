@@ -2,7 +2,7 @@
 //!
 //! A second charge is a double charge only if the first one still holds its money, at whichever provider.
 
-use crate::lookup::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 use payments::evidence::Evidence;
 use payments::payment::PaymentStatus;
 use payments::query::ProviderLookUpQuery;

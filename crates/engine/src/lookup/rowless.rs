@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::account::CONCURRENT_READS;
 use crate::service_store::ServiceStore;
 use futures_util::future::join_all;
 use monitor::store_error::StoreError;
@@ -15,8 +16,8 @@ use reconcile::ReconciliationFinding;
 use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::SearchTerm;
 
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::calibration::calibrate_provider;
+use crate::account::ProviderAccountContext;
+use crate::account::calibration::calibrate_provider;
 use payments::names::PaymentDisplayInfo;
 use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 
@@ -24,8 +25,6 @@ use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
 pub const MAX_PAYERS_READ: usize = 200;
 
 pub(crate) const MATCHED_AS: &str = "a charge without a row";
-
-pub(crate) const CONCURRENT_READS: usize = 8;
 
 pub struct RowlessCharge {
     pub finding: ReconciliationFinding,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 use crate::clock;
 use crate::live::list_charges_for_lookup;
 use payments::evidence::ObservedCharge;

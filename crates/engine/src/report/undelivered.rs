@@ -15,9 +15,9 @@ use payments::record::PaymentRowState;
 use provider::ListNotRead;
 use reconcile::{PurchaseOfEvent, RowMatchStrength, UndeliveredEvent};
 
+use crate::account::CONCURRENT_READS;
+use crate::account::ProviderAccountContext;
 use crate::act::session::OperatorSession;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::rowless::CONCURRENT_READS;
 
 /// The number of events without a paid row, the newest first, whose charge is read.
 const MAX_CHARGES_READ: usize = 500;

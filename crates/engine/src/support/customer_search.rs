@@ -9,10 +9,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::account::ProviderAccountContext;
+use crate::account::calibration::calibrate_provider;
+use crate::account::request_keys;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::calibration::calibrate_provider;
-use crate::lookup::request_keys;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;

@@ -3,10 +3,11 @@
 
 use std::sync::Arc;
 
+use crate::account::ProviderAccountContext;
+use crate::account::calibration::calibrate_provider;
+use crate::account::request_keys;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::calibration::calibrate_provider;
-use crate::lookup::{request_keys, rowless};
+use crate::lookup::rowless;
 use crate::service_store::ServiceStore;
 use crate::support::{customer_search, payer};
 use monitor::store_error::StoreError;

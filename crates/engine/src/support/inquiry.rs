@@ -1,8 +1,8 @@
 //! Collects the data about one customer's purchase, and decides whether it was charged twice. The
 //! `triage` and `show` commands and the search for refunds use it.
 
+use crate::account::ProviderAccountContext;
 use crate::lookup;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::mode::LookupMode;
 use crate::lookup::{LookupRequest, has_adapter};
 use crate::service_store::ServiceStore;

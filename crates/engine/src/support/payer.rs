@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::inquiry::SupportCaseData;
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY};

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use crate::support::inquiry::{
     SupportCaseData, look_up_support_case_payments, provider_query_for_payment,

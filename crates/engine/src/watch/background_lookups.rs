@@ -9,8 +9,8 @@ use std::time::Duration;
 use payments::next_step::NextStep;
 use tokio::sync::watch;
 
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 use crate::lookup::look_up_idempotency_records;
 use crate::service_store::ServiceStore;
 use guard::payment_state::PaymentState;

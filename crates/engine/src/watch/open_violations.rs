@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::item_storage::{ItemStorage, LocalState, StorageError};
+use crate::item_storage::{ItemStorage, LocalState, StorageError};
 use crate::service_store::ServiceStore;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;

@@ -13,10 +13,10 @@ use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
 use reconcile::{ProviderChargeCache, ReconciliationFailure, ReconciliationState};
 
+use crate::account::ProviderAccountContext;
+use crate::account::calibration::calibrate_provider;
 use crate::clock;
 use crate::live::list_charges_for_lookup;
-use crate::lookup::account::ProviderAccountContext;
-use crate::lookup::calibration::calibrate_provider;
 use crate::lookup::mode::{EvidenceFreshness, LookupMode};
 use crate::service_store::ServiceStore;
 

@@ -8,7 +8,7 @@ use payments::links::ChargeLinkColumn;
 use reconcile::AccountCharge;
 
 use super::{BatchLookup, OrderCharges, Subject};
-use crate::lookup::request_keys::{KeyTie, KeyTies, can_tie, find_ties, is_unlinked};
+use crate::account::request_keys::{KeyTie, KeyTies, can_tie, find_ties, is_unlinked};
 
 impl Subject<'_> {
     fn asks_for_key_of(&self, charge: &ObservedCharge) -> bool {

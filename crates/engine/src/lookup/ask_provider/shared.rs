@@ -11,14 +11,12 @@ use payments::evidence::{ChargeStatusClass, LookUpCalibrationResult, ObservedCha
 use payments::query::ProviderLookUpQuery;
 
 use super::{BatchLookup, OwnCharges, Subject};
+use crate::account::MIN_PAYMENTS_TO_SHARE;
 use crate::lookup::mode::LookupPurpose;
 use lists::Listing;
 use searches::AttemptPeriods;
 
 pub(crate) use ahead::{PlannedCharge, ReadAhead, ReadAheadRequest};
-
-/// Fewer payments than this are looked up one by one.
-pub(crate) const MIN_PAYMENTS_TO_SHARE: usize = 10;
 
 /// For each payment, what a shared reading has found if that settles it.
 type Settled<'q> = Vec<Option<OwnCharges<'q>>>;

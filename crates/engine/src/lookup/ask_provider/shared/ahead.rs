@@ -10,7 +10,7 @@ use payments::query::ProviderLookUpQuery;
 use super::BatchLookup;
 use super::fresh_list::{ChargeReadings, read_from_list};
 use super::searches::{PaymentSearches, is_searchable, read_paid_charges, search};
-use crate::lookup::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 
 /// A payment that a plan marks as paid with this charge.

@@ -7,7 +7,7 @@ use payments::ids::ProviderRef;
 use payments::query::TimeWindow;
 use payments::time::{Instant, Seconds};
 
-use crate::lookup::account::ProviderAccountContext;
+use crate::account::ProviderAccountContext;
 
 /// The age up to which a charge that was read ahead is used. It also limits a saved charge where changes are not known.
 pub(super) const MAX_READING_AGE: Seconds = Seconds(300);

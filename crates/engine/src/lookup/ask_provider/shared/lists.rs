@@ -16,8 +16,8 @@ use reconcile::{
 use super::changes::{Changes, MAX_READING_AGE};
 use super::fresh_list::{ChargeReading, ChargeReadings, read_from_list};
 use super::{BatchLookup, MIN_PAYMENTS_TO_SHARE, OwnCharges, Settled, Subject, holds_price};
+use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
 
 /// The longest period of unlisted charges that a bulk lookup will list. For a longer period, asking the provider about
 /// each payment is faster.

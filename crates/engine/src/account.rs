@@ -4,6 +4,13 @@
 //! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
 //! whether this process listed it, so a lookup for a change can ignore the saved ones.
 
+pub mod calibration;
+pub mod databases;
+pub(crate) mod missed_event;
+pub(crate) mod repeats;
+pub(crate) mod request_keys;
+pub mod storage;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -22,11 +29,37 @@ use reconcile::{
 };
 
 use crate::clock;
-use crate::live::{ReconciliationPersistence, ReconciliationStorage, SharedDatabases};
-use crate::lookup::repeats::RecentPurchases;
-use crate::lookup::request_keys::RecentTies;
+use crate::item_storage::LocalState;
+use databases::SharedDatabases;
+use repeats::RecentPurchases;
+use request_keys::RecentTies;
+use storage::ReconciliationStorage;
 
-/// The settings and connections that an [`ProviderAccountContext`] needs.
+/// Fewer payments than this are looked up one by one.
+pub(crate) const MIN_PAYMENTS_TO_SHARE: usize = 10;
+
+pub(crate) const CONCURRENT_READS: usize = 8;
+
+/// Selects whether a lookup may rely on saved charge evidence, which any operator can overwrite.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EvidenceFreshness {
+    /// Charges that were fetched and saved earlier may be used. This is enough for screens, tickets and planning.
+    Saved,
+    /// Every charge is read from the provider now, and the absence of a charge is proven only by lists that this
+    /// process has fetched. This is required for changing a payment or approving a change.
+    Fresh,
+}
+
+/// Selects whether the state of reconciliation is kept after the program ends.
+#[derive(Debug, Clone)]
+pub enum ReconciliationPersistence {
+    Memory,
+    /// The reconciliation state is stored in the database schema `unstuck`, or locally if the database user
+    /// lacks the privileges for that.
+    Stored(LocalState),
+}
+
+/// The settings and connections that a [`ProviderAccountContext`] needs.
 pub struct ProviderAccountSetup {
     pub provider: Arc<HttpProvider>,
     pub other_providers: Vec<ProviderName>,
@@ -79,8 +112,8 @@ pub struct ProviderAccountContext {
     /// `None` if the state is kept only in memory.
     storage: Option<ReconciliationStorage>,
     shared: Mutex<SharedState>,
-    pub(super) key_ties: RecentTies,
-    pub(super) purchases: RecentPurchases,
+    key_ties: RecentTies,
+    purchases: RecentPurchases,
 }
 
 impl ProviderAccountContext {
@@ -215,11 +248,11 @@ impl ProviderAccountContext {
         self.lock().found_on.extend(found);
     }
 
-    pub(super) fn note_search_in_vain(&self, id: &ProviderRef) {
+    pub(crate) fn note_search_in_vain(&self, id: &ProviderRef) {
         self.lock().not_found.insert(id.clone());
     }
 
-    pub(super) fn was_searched_for(&self, id: &ProviderRef) -> bool {
+    pub(crate) fn was_searched_for(&self, id: &ProviderRef) -> bool {
         self.lock().not_found.contains(id)
     }
 
@@ -232,7 +265,7 @@ impl ProviderAccountContext {
         read(&self.lock().state)
     }
 
-    pub(super) fn adopt_account_list(&self, read: &ReconciliationState, now: Instant) {
+    pub(crate) fn adopt_account_list(&self, read: &ReconciliationState, now: Instant) {
         self.lock().state.adopt_account_list(read, now);
     }
 

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use serde::Deserialize;
 
 use super::databases::SharedDatabases;
+use crate::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use crate::service_store::ServiceStore;
-use crate::watch::item_storage::{ItemStorage, LocalState, StorageError, json_files, read_json};
 use guard::plan::hash_plan_parts;
 use monitor::snapshot::StorageFaults;
 use payments::ids::ProviderName;

@@ -19,10 +19,8 @@ use payments::record::RecordStatus;
 use payments::time::{Instant, Seconds};
 use provider::{ChargeListCursor, HttpProvider};
 
-use super::account::ProviderAccountContext;
-use super::ask_provider::MIN_PAYMENTS_TO_SHARE;
 use super::missed_event::{FinishedLookup, may_be_finished};
-use super::rowless::CONCURRENT_READS;
+use super::{CONCURRENT_READS, MIN_PAYMENTS_TO_SHARE, ProviderAccountContext};
 use crate::clock;
 use crate::service_store::ServiceStore;
 

@@ -21,8 +21,7 @@ use provider::CreatingRequest;
 use reconcile::AccountCharge;
 use store::operations::key_senders::KeySenders;
 
-use super::account::ProviderAccountContext;
-use super::mode::EvidenceFreshness;
+use super::{EvidenceFreshness, ProviderAccountContext};
 use crate::clock;
 use crate::service_store::ServiceStore;
 

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::databases::SlowDatabasePolicy;
-use super::slices::SliceQueue;
-use super::steps::{ListingUser, ReconciliationWorker, Stretch};
+use crate::account::ProviderAccountContext;
+use crate::account::databases::SlowDatabasePolicy;
 use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::lookup::account::ProviderAccountContext;
+use crate::live::slices::SliceQueue;
+use crate::live::steps::{ListingUser, ReconciliationWorker, Stretch};
 use crate::service_store::ServiceStore;
 use crate::watch::observer::{Observer, SnapshotDetailLevel};
 use crate::watch::sources::ExternalDataSources;

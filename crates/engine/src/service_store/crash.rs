@@ -20,7 +20,7 @@ pub(crate) struct SimulatedCrash {
 }
 
 impl SimulatedCrash {
-    pub(super) fn new(operations: &[SampledPaymentOperation], model: CrashModel) -> Self {
+    pub(crate) fn new(operations: &[SampledPaymentOperation], model: CrashModel) -> Self {
         let mut crash = Self {
             model,
             records: BTreeSet::new(),

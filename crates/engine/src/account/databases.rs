@@ -34,7 +34,7 @@ const SCANNING_QUERY_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The maximum number of charges in one SQL statement. A larger batch would use megabytes of memory
 /// and could time out.
-pub(super) const MAX_CHARGES_PER_QUERY: usize = 600;
+pub(crate) const MAX_CHARGES_PER_QUERY: usize = 600;
 /// The same where each statement scans all payments.
 const MAX_CHARGES_PER_SCAN: usize = 3_600;
 
