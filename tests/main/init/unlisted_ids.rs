@@ -20,7 +20,7 @@ fn paypal(request: &Request) -> Response {
     let money = |n: i64| json!({"currency_code": "EUR", "value": format!("{}.00", 10 + n)});
     let capture = |n: i64| json!({"id": format!("CAPTURE{n}"), "status": "COMPLETED", "amount": money(n), "create_time": made(n)});
     let path = request.path.trim_end_matches(|c: char| c.is_ascii_digit());
-    let number = request.path[path.len()..].parse::<i64>().ok();
+    let number = (request.path.strip_prefix(path)).and_then(|digits| digits.parse::<i64>().ok());
     let body = match (path, number) {
         ("/v1/oauth2/token", _) => json!({"access_token": "token", "expires_in": 32_400}),
         ("/v1/customer/disputes", _) => json!({"items": []}),
