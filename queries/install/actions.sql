@@ -461,7 +461,8 @@ BEGIN
   IF outcome IS NULL THEN
     SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_correction(o, t, p_action) c;
   END IF;
-  -- A row with only a date counts as changed at that day's end. The order of a paid one does not wait for that.
+  -- A row with only a date counts as changed at that day's end. The order of a paid one waits from its charge
+  -- instead, which only the client checks.
   IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at AND NOT unstuck.is_failed_on_statement(t)
     AND (unstuck.correction(o) = 'waiting_order' AND t.is_dated_by_day) IS NOT TRUE THEN
     outcome := 'refused';

@@ -151,7 +151,7 @@ pub struct WriteCapabilities {
     pub payments_name_order: bool,
     pub worker_life: Option<Seconds>,
     pub creation_margin: Option<Seconds>,
-    pub is_dated_by_day: bool,
+    pub changes_by_day: bool,
     pub staging_charges: NonProductionChargeModes,
 }
 

@@ -299,10 +299,14 @@ impl Schema {
                 );
             }
             "payments.once" => return Ok(()),
-            "payments.dated" if self.mapped_relation(Relation::Payments).changes_by_day() => {
+            "payments.changes_by_day"
+                if self.mapped_relation(Relation::Payments).changes_by_day() =>
+            {
                 return Ok(());
             }
-            "payments.dated" => return Err("a payment's change has a time of day".to_owned()),
+            "payments.changes_by_day" => {
+                return Err("a payment's change has a time of day".to_owned());
+            }
             "payments.corrected" if self.may_correct() && self.can_check_corrections() => {
                 return Ok(());
             }

@@ -110,7 +110,7 @@ impl AffectedPaymentOutcome {
                 && holding.next().is_none()
         };
         let lacks_its_order = (balance.discrepancies.iter())
-            .any(|one| one.kind == FindingKind::NoOrder && one.row == OWN_ROW);
+            .any(|found| found.kind == FindingKind::NoOrder && found.row == OWN_ROW);
         match balance.state {
             State::NotKnown => Self::Unconfirmed,
             State::Clear(_) | State::NotFinal | State::Stuck => {

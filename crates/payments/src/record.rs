@@ -274,10 +274,14 @@ impl RecordDetail {
     /// Returns the time until which a service worker that keeps running after its lease has expired may overwrite a
     /// resumed payment. Returns `None` if the worker's last write is guarded against that.
     pub(crate) fn latest_time_worker_may_overwrite(&self) -> Option<Instant> {
+        self.worker_gone_after(self.record.changed_at)
+    }
+
+    /// Returns when a worker that last wrote at `changed_at` has stopped for certain.
+    pub(crate) fn worker_gone_after(&self, changed_at: Instant) -> Option<Instant> {
         let lease = self
             .worker_lease_end()
             .filter(|_| !self.is_lease_held_by_operator());
-        let changed_at = self.record.changed_at;
         Some(
             self.mapping
                 .worker_life?

@@ -44,7 +44,7 @@ pub struct MappingTerms {
     pub creation_margin: Option<Seconds>,
     /// Whether a payment's last change is known only by its date, and so counts as made at that day's end.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_dated_by_day: bool,
+    pub changes_by_day: bool,
     pub staging_charges: NonProductionChargeModes,
     pub corrections: Corrections,
     pub uncharged: UnchargedTerms,
@@ -292,7 +292,7 @@ impl Default for MappingTerms {
             paid_state: PaidState::default(),
             worker_life: None,
             creation_margin: None,
-            is_dated_by_day: false,
+            changes_by_day: false,
             staging_charges: NonProductionChargeModes::Test,
             corrections: Corrections::Off,
             uncharged: UnchargedTerms::default(),

@@ -35,7 +35,7 @@ SELECT l.scope, l.key, l.status, l.record_order, l.provider_ref, l.provider_key,
   l.amount, upper(l.currency), l.own_provider, l.own_ref,
   l.record_state, EXISTS (SELECT 1 FROM own_payments), {has payments.last}, {has payments.order_id or idempotency_keys.order_id}, {has payments.once},
   l.changed_at, {worker life}::bigint, greatest(l.lease_until, l.changed_at) + interval '1 second' * {worker life},
-  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant, {has payments.dated}
+  encode(sha256(convert_to(l.content, 'UTF8')), 'hex'), {live in staging}, l.tenant, {has payments.changes_by_day}
 FROM line l
 -- if payments.rowless, payments.provider_ref, not distributed
 UNION ALL

@@ -102,8 +102,8 @@ stored_rows AS MATERIALIZED (
 -- if orders.total
       'order_total', {total of o in p.currency},
 -- end
--- if payments.dated
-      'is_dated_by_day', true,
+-- if payments.changes_by_day
+      'changes_by_day', true,
 -- end
       'is_id_shared', nullif(p.id IN (SELECT d.id FROM shared_payment_ids d), false),
       'is_order_cut', nullif(p.is_order_cut, false)))

@@ -87,7 +87,7 @@ async fn a_daily_renewal_is_no_repeated_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_a_date_spares_the_order_of_a_paid_payment_the_wait_for_its_worker() {
+async fn only_with_a_date_does_the_order_of_a_paid_payment_wait_from_its_charge() {
     let careful =
         super::direct_writes().replace(r#"late_worker = "guarded""#, "worker_life = '5m'");
 
@@ -102,6 +102,11 @@ async fn only_a_date_spares_the_order_of_a_paid_payment_the_wait_for_its_worker(
         shop.rows("a").await,
         "paid pi_a | paid | done 201 | payment.succeeded"
     );
+
+    let patient = careful.replace("'5m'", "'3h'");
+    let mut shop = Box::pin(Shop::with_tables(&dated, &patient)).await;
+    shop.charged("a", "paid", "unpaid").await;
+    assert_eq!(of_steps(&shop.plan_one("a"), "step"), ["nothing"]);
 
     // A timestamp in a wrong time zone lies in the future too.
     let mut shop = Box::pin(Shop::finishing_with(&careful)).await;

@@ -198,7 +198,7 @@ fn direct_write_capabilities(schema: &Schema) -> WriteCapabilities {
             .iter()
             .any(|table| table.is_date(table.column_role_source("created_at")))
             .then_some(Seconds(86_400)),
-        is_dated_by_day: schema.require_mapped("payments.dated").is_ok(),
+        changes_by_day: schema.require_mapped("payments.changes_by_day").is_ok(),
         staging_charges: schema.charge_modes_allowed_in_staging(),
         worker_life: Some(Seconds(schema.max_worker_seconds_past_lease()))
             .filter(|life| life.0 > 0),

@@ -169,7 +169,7 @@ fn stand_in_for_own(detail: &RecordDetail) -> StoredRow {
     }
     row.changed_at = Some(record.changed_at);
     row.books.order_total = detail.rows.order_total;
-    row.books.is_dated_by_day = detail.mapping.is_dated_by_day;
+    row.books.changes_by_day = detail.mapping.changes_by_day;
     row
 }
 

@@ -295,9 +295,11 @@ impl<'a> Ledger<'a> {
                 && row.state == PaymentRowState::Paid
                 && !is_fee
             {
-                // A date does not say when in its day the row was paid, and the charge does.
-                let charged_at = charge.made_at().filter(|_| row.books.is_dated_by_day);
-                let paid_at = charged_at.or(row.changed_at).or(row.created_at);
+                let mut paid_at = row.changed_at.or(row.created_at);
+                if row.books.changes_by_day {
+                    // A date does not say when in its day the row was paid, and the charge does.
+                    paid_at = charge.made_at().or(paid_at);
+                }
                 return Some(PaidWithoutOrder {
                     entry,
                     row,

@@ -164,7 +164,7 @@ pub struct Books {
     pub is_order_cut: bool,
     /// Whether the row's last change is known only by its date, and so counts as made at that day's end.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub is_dated_by_day: bool,
+    pub changes_by_day: bool,
 }
 
 /// The refunds that a shop's tables can show.

@@ -107,17 +107,24 @@ impl<'a> Facts<'a> {
         Some(StepRefusal::new(why, way_out))
     }
 
-    /// A row with only a date counts as changed at that day's end. Its order need not wait so long, because a worker that
-    /// has marked the payment as paid would only pay the order too.
-    pub fn pays_order_of_dated_payment(&self, step: &RecoveryStep) -> bool {
-        let RecoveryStep::Correct { correction, .. } = step else {
-            return false;
-        };
-        *correction == Correction::WaitingOrder && self.detail.mapping.is_dated_by_day
+    /// A row with only a date counts as changed at that day's end. The waiting order of a paid row counts from its
+    /// charge instead, as it does in the balance.
+    pub fn late_worker_before(&self, step: &RecoveryStep) -> Option<Wait> {
+        if let RecoveryStep::Correct { correction, charge } = step
+            && *correction == Correction::WaitingOrder
+            && self.detail.mapping.changes_by_day
+            && let Some(paid_at) = charge.made_at()
+        {
+            return self.wait_for_worker(self.detail.worker_gone_after(paid_at)?);
+        }
+        self.late_worker()
     }
 
     pub fn late_worker(&self) -> Option<Wait> {
-        let gone_at = self.detail.latest_time_worker_may_overwrite()?;
+        self.wait_for_worker(self.detail.latest_time_worker_may_overwrite()?)
+    }
+
+    fn wait_for_worker(&self, gone_at: Instant) -> Option<Wait> {
         if self.now > gone_at || self.detail.is_failed_on_statement() {
             return None;
         }

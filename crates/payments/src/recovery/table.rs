@@ -48,8 +48,7 @@ pub(super) fn decide(facts: &Facts<'_>) -> Decision {
     }
     // A worker that outlives its lease would overwrite the result.
     if decision.step.ends_payment()
-        && !facts.pays_order_of_dated_payment(&decision.step)
-        && let Some(wait) = facts.late_worker()
+        && let Some(wait) = facts.late_worker_before(&decision.step)
     {
         return Row::Leased.wait(wait);
     }

@@ -229,7 +229,7 @@ impl IdempotencyRecordRow {
             paid_state: terms.paid_state,
             worker_life: terms.worker_life,
             creation_margin: terms.creation_margin,
-            is_dated_by_day: terms.is_dated_by_day,
+            changes_by_day: terms.changes_by_day,
             staging_charges: terms.staging_charges,
             corrections: profile.corrections.clone(),
             uncharged: profile.uncharged.clone(),
