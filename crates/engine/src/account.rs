@@ -104,7 +104,7 @@ struct SharedState {
 }
 
 pub struct ProviderAccountContext {
-    provider: Arc<HttpProvider>,
+    pub(crate) provider: Arc<HttpProvider>,
     pub(crate) peers: Vec<Arc<HttpProvider>>,
     pub(crate) scope: LiveReconciliationSettings,
     databases: Vec<(String, Arc<ServiceStore>)>,

@@ -19,6 +19,7 @@ pub mod item_storage;
 pub mod account;
 
 // Reading the provider
+pub mod charges;
 pub mod live;
 pub mod lookup;
 

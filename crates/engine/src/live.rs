@@ -1,7 +1,7 @@
 //! Runs live reconciliation, which compares one provider's recent charges with the payment rows,
 //! and publishes the results.
 //!
-//! The state machine in [`reconcile`] chooses each step, and this module performs its IO.
+//! `round` has the order of one comparison, and [`reconcile`] keeps its books.
 //! Databases that share a provider are reconciled together, because a charge that one of them does
 //! not know may belong to another.
 
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{OptionFuture, join, select_all};
+use futures_util::future::select_all;
 use tokio::sync::watch;
 
 use crate::account::ProviderAccountContext;
@@ -17,9 +17,9 @@ use crate::account::databases::{SharedDatabases, SlowDatabasePolicy};
 use crate::account::missed_event::{explain_findings, read_endpoint};
 use crate::clock;
 use crate::service_store::ServiceStore;
+use comparer::Comparer;
 use feed::PublishedSummaries;
 pub use feed::{ReconciliationFeed, ReconciliationFeedWatcher, ReconciliationSubscription};
-pub(crate) use listing::{list_accounts_for_lookup, list_charges_for_lookup};
 use monitor::snapshot::OperatorAttentionLevel;
 use payments::evidence::{AppliedStatement, ChargeStatusClass, ObservedCharge};
 use payments::finding::{FindingAcknowledgementKey, FindingKind};
@@ -28,22 +28,16 @@ pub(crate) use recheck::OpenPaymentsWithFindings;
 use reconcile::{
     LiveReconciliationPhase, LiveReconciliationSettings, LiveReconciliationSummary,
     PartialReconciliationPolicy, ReconciliationFailure, ReconciliationFinding, ReconciliationRound,
-    ReconciliationState, ReconciliationStep, RemainingReconciliationWork, RuleCandidate,
+    ReconciliationState, RemainingReconciliationWork, RuleCandidate,
 };
-pub use slices::MAX_PAGES_PER_WINDOW;
-use slices::SliceQueue;
-use steps::{ListingUser, ReconciliationWorker, Stretch};
-pub(crate) use turns::CONCURRENT_ACCOUNTS;
+use round::Stop;
 
 mod by_request_key;
-mod by_row;
+pub(crate) mod comparer;
 mod feed;
 mod judging;
-mod listing;
 mod recheck;
-pub(crate) mod slices;
-pub(crate) mod steps;
-mod turns;
+mod round;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
@@ -93,14 +87,6 @@ enum Progress {
     CatchingUp,
     WaitingForSlowDatabase,
     Finished,
-}
-
-/// The reason why a reconciliation round ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RoundEnd {
-    /// All steps of the reconciliation round were done, or one failed.
-    NoMoreSteps,
-    OutOfTime(RemainingReconciliationWork),
 }
 
 /// Compares one provider's recent charges with the payment rows of one or more databases.
@@ -352,7 +338,7 @@ impl Reconciler {
     async fn run_rounds(&mut self, start: Instant) {
         let elapsed = clock::stopwatch();
         let (mut now, mut backlog) = (start, None);
-        while let RoundEnd::OutOfTime(left) = self.run_round(now, backlog).await
+        while let Some(left) = Box::pin(self.run_round(now, backlog)).await
             && self.cadence == ReconciliationRunMode::UntilComplete
         {
             self.publish_summaries(now, Progress::CatchingUp);
@@ -362,111 +348,47 @@ impl Reconciler {
         }
     }
 
-    /// Runs one round of live reconciliation. If `backlog` is given, the round continues past its time limit until less
-    /// work than that remains, so that a series of rounds ends even if new charges arrive faster than they can be
-    /// listed.
+    /// Runs one round. Returns the work that is left if its time has run out.
     async fn run_round(
         &mut self,
         now: Instant,
         backlog: Option<RemainingReconciliationWork>,
-    ) -> RoundEnd {
-        let account = Arc::clone(&self.account);
-        let (slices, lister) = SliceQueue::new(account.provider());
-        let steps = Box::pin(self.run_steps(slices, now, backlog));
-        lister.run_during(steps).await
-    }
-
-    async fn run_steps(
-        &mut self,
-        mut slices: SliceQueue,
-        now: Instant,
-        backlog: Option<RemainingReconciliationWork>,
-    ) -> RoundEnd {
-        let elapsed = clock::stopwatch();
-        let mut state = self.state.clone();
-        let scope = self.scope.clone();
-        let mut round = ReconciliationRound::begin(&mut state, &scope, now);
-        let mut problem = None;
-        let mut stretch = Stretch::FIRST_OF_ROUND;
-        let mut has_listed = false;
-        let mut end = RoundEnd::NoMoreSteps;
-        while problem.is_none() {
-            if has_listed && elapsed() >= self.round_time {
-                let left = round.remaining_work();
-                if backlog.is_none_or(|before| left < before) {
-                    end = RoundEnd::OutOfTime(left);
-                    break;
-                }
-            }
-            let Some(step) = round.next_step() else {
-                break;
-            };
-            let is_listing = matches!(
-                step,
-                ReconciliationStep::List(_)
-                    | ReconciliationStep::AskRows(_)
-                    | ReconciliationStep::TakeTurns(_)
-            );
-            let mut saving = None;
-            if is_listing && has_listed {
-                stretch = stretch.next();
-                // Save the progress, because a monitoring system may kill a long run.
-                round.cache_listed_periods();
-                if self.databases.first_failure().is_some() {
-                    self.publish_and_save_state(round.state()).await;
-                } else {
-                    self.account.share_state(round.state());
-                    let account = Arc::clone(&self.account);
-                    saving = Some(Box::pin(async move {
-                        account.save_state(&account.databases()).await;
-                    }));
-                }
-                self.publish_partial_results(round.state(), now).await;
-            }
-            has_listed |= is_listing;
-            let mut worker = self.worker(&mut slices, now, stretch);
-            let (done, _) = join(
-                worker.run_step(step, &mut round),
-                OptionFuture::from(saving),
-            )
-            .await;
-            problem = done.err();
-        }
-        slices.cancel_ahead();
-        self.worker(&mut slices, now, stretch)
-            .recheck_tracked_charges(&mut round)
-            .await;
-        round.finish(problem.or_else(|| self.databases.first_failure()));
+    ) -> Option<RemainingReconciliationWork> {
+        let (mut state, scope) = (self.state.clone(), self.scope.clone());
+        let mut books = ReconciliationRound::begin(&mut state, &scope, now);
+        let (failure, left) = match Box::pin(round::compare(self, &mut books, backlog)).await {
+            Ok(()) => (None, None),
+            Err(Stop::OutOfTime(left)) => (None, Some(left)),
+            Err(Stop::Failed(failure)) => (Some(failure), None),
+        };
+        self.comparer(&mut books).judge().await;
+        books.finish(failure.or_else(|| self.databases.first_failure()));
         self.state = state;
         self.read_acknowledged_findings().await;
         self.state
             .close_acknowledged_items(&self.scope, &self.acknowledged, now);
         Box::pin(self.find_failed_calls(now)).await;
         if *self.state.phase() == LiveReconciliationPhase::Current {
-            let endpoint = self
-                .databases
-                .stores()
-                .find_map(|store| store.resend_endpoint());
-            let webhooks = explain_findings(
-                self.account.provider(),
-                endpoint,
-                &self.state,
-                &self.acknowledged,
-                now,
-            );
-            let mut webhooks = Box::pin(webhooks).await;
-            let mut known = self.state.webhooks.endpoint.take();
-            if self.cadence == ReconciliationRunMode::UntilComplete
-                || webhooks.disabled_endpoint.is_some()
-            {
-                known = None;
-            }
-            webhooks.endpoint =
-                Box::pin(read_endpoint(self.account.provider(), endpoint, known, now)).await;
-            self.state.webhooks = webhooks;
+            Box::pin(self.read_webhooks(now)).await;
         }
         self.publish_and_save_state(&self.state).await;
-        end
+        left
+    }
+
+    /// Asks the provider why the webhooks of the findings have not arrived.
+    async fn read_webhooks(&mut self, now: Instant) {
+        let provider = self.account.provider();
+        let endpoint = (self.databases.stores()).find_map(|store| store.resend_endpoint());
+        let webhooks = explain_findings(provider, endpoint, &self.state, &self.acknowledged, now);
+        let mut webhooks = Box::pin(webhooks).await;
+        let mut known = self.state.webhooks.endpoint.take();
+        if self.cadence == ReconciliationRunMode::UntilComplete
+            || webhooks.disabled_endpoint.is_some()
+        {
+            known = None;
+        }
+        webhooks.endpoint = Box::pin(read_endpoint(provider, endpoint, known, now)).await;
+        self.state.webhooks = webhooks;
     }
 
     /// Has the state tell the failed calls from the other payments that it would count as abandoned.
@@ -500,20 +422,11 @@ impl Reconciler {
         self.account.save_state(&self.databases).await;
     }
 
-    fn worker<'w>(
-        &'w mut self,
-        slices: &'w mut SliceQueue,
-        now: Instant,
-        stretch: Stretch,
-    ) -> ReconciliationWorker<'w> {
-        ReconciliationWorker {
+    fn comparer<'a, 'r>(&'a mut self, books: &'a mut ReconciliationRound<'r>) -> Comparer<'a, 'r> {
+        Comparer {
             account: &self.account,
-            provider: self.account.provider(),
             databases: &mut self.databases,
-            now,
-            slices,
-            stretch,
-            user: ListingUser::Reconciliation,
+            books,
         }
     }
 
@@ -533,11 +446,9 @@ impl Reconciler {
             | ReconciliationRunMode::UpToNow
             | ReconciliationRunMode::UntilComplete => return,
         };
-        if self.databases.first_failure().is_none() {
-            self.state = state.clone();
-            self.read_acknowledged_findings().await;
-            self.publish_summaries(now, progress);
-        }
+        self.state = state.clone();
+        self.read_acknowledged_findings().await;
+        self.publish_summaries(now, progress);
     }
 
     async fn read_acknowledged_findings(&mut self) {

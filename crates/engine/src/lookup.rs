@@ -6,6 +6,7 @@
 
 pub mod ask_provider;
 pub(crate) mod connected;
+mod listing;
 pub mod mode;
 pub(crate) mod other_providers;
 pub(crate) mod other_purchases;

@@ -65,7 +65,11 @@ impl HttpProvider {
                 None => Some(wanted),
             });
             for (charge, fields) in page.charges.into_iter().zip(page.fields) {
-                sample.add(ListedCharge { charge, fields });
+                sample.add(ListedCharge {
+                    charge,
+                    fields,
+                    account: account.cloned(),
+                });
             }
             if page.rest.is_none() || !self.can_filter_charge_list_by_time() {
                 break;

@@ -33,10 +33,12 @@ pub(super) struct AccountProgress {
 
 /// A page of a list that has no filter by time. All charges from before `before` are on that page or a later one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ListPosition {
+pub struct ListPosition {
     pub before: Instant,
     pub cursor: String,
 }
+
+pub type ListPositions = BTreeMap<Option<ProviderAccount>, ListPosition>;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

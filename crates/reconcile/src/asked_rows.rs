@@ -38,7 +38,9 @@ pub(super) struct PaidRowRecheckSchedule {
     every: Seconds,
 }
 
-pub(super) const RECHECK_INTERVALS_BY_PAID_ROW_AGE: [PaidRowRecheckSchedule; 3] = [
+pub const PAID_ROW_AGE_BANDS: usize = 3;
+
+const RECHECK_INTERVALS_BY_PAID_ROW_AGE: [PaidRowRecheckSchedule; PAID_ROW_AGE_BANDS] = [
     PaidRowRecheckSchedule {
         youngest: Seconds(0),
         oldest: Seconds(3 * SECONDS_PER_DAY),

@@ -1,9 +1,8 @@
 //! Live reconciliation compares a provider's charges with our payment rows, in both directions.
 //!
-//! [`ReconciliationState`] is the state machine, and holds its progress and the [`OpenItems`]. A [`ReconciliationRound`] is
-//! one series of requests to the provider. It returns its next [`ReconciliationStep`], and the caller performs
-//! the IO and passes in the results. Every listing adds to the [`ProviderChargeCache`] in that state, which
-//! lookups share. Nothing here does IO or reads a clock.
+//! [`ReconciliationState`] holds the progress and the [`OpenItems`]. A [`ReconciliationRound`] keeps the books of one series
+//! of requests to the provider, and a [`ChargeCollector`] those of a lookup's lists. Both add to the
+//! [`ProviderChargeCache`] in that state. Nothing here does IO or reads a clock.
 //!
 //! The result also describes which open payments are abandoned. Each poll applies that description in SQL
 //! (`queries/questions/parts/set_aside.sql`), so no list of them is kept. Only the failed calls among them are listed.
@@ -13,6 +12,7 @@ mod accounts;
 mod asked_rows;
 mod capabilities;
 mod charge_evidence;
+mod collector;
 mod comparison;
 mod connected;
 mod coverage;
@@ -23,6 +23,7 @@ mod foreign;
 mod grace;
 mod list_check;
 mod list_failure;
+mod listed;
 mod listed_periods;
 mod open_items;
 mod open_payments;
@@ -42,8 +43,10 @@ mod tracked;
 mod undelivered;
 mod webhooks;
 
+pub use accounts::{ListPosition, ListPositions};
 pub use asked_rows::{
-    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
+    PAID_ROW_AGE_BANDS, PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
+    RowLookupResponse,
 };
 pub use capabilities::{
     ChargeListDetailLevel, ChargeListProperties, ChargeListTimeField, ListingCapabilities,
@@ -54,6 +57,7 @@ pub use charge_evidence::{
     ChargeQueryMethod, LookedUpPayment, OrderSearchResult, ProviderChargeCache,
     SEARCH_INDEX_BACKLOG,
 };
+pub use collector::ChargeCollector;
 pub use connected::{AccountListFailure, AccountPage, AccountSource};
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
@@ -64,6 +68,7 @@ pub use finding::{PurchaseName, ReconciliationFinding};
 pub use foreign::ForeignChargeId;
 pub use grace::{LONGEST_GRACE, SHORTEST_GRACE};
 pub use list_failure::{ListFailure, ListFailureKind, ListRefusal};
+pub use listed::ListedCharge;
 pub use listed_periods::ChargeListingOrigin;
 pub use open_items::{OpenItem, OpenItems};
 pub use open_payments::{
@@ -75,8 +80,7 @@ pub use open_violations::{
 pub use periods::PaidRowChecksum;
 pub use round::{
     AccountTurn, ChangeListPage, ChangeListRequest, ChargeListingPurpose, ChargePeriodToList,
-    ListedCharge, ListedPeriod, ListingReach, ReconciliationRound, ReconciliationStep,
-    TURNS_PER_STEP, TurnOutcome,
+    ListedPeriod, ListingReach, ReconciliationRound, TURNS_PER_STEP, TurnOutcome,
 };
 pub use rows::{
     BookedRefund, BookedRefundSelection, ChargeRowMatch, ChargeTie, DatabaseRowMatches,

@@ -6,11 +6,14 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use serde::{Deserialize, Serialize};
 
+use crate::capabilities::ListingCapabilities;
 use crate::coverage::CoveredTimeIntervals;
 use crate::round::CHARGE_LISTING_OVERLAP;
-use payments::evidence::ObservedCharge;
-use payments::ids::ProviderRef;
+use crate::state::ReconciliationFailure;
+use payments::evidence::{ChargeStatusClass, ObservedCharge};
+use payments::ids::{ProviderName, ProviderRef};
 use payments::query::TimeWindow;
+use payments::time::Instant;
 
 /// The maximum number of known charges that the provider's list is checked for. One missing charge is enough to
 /// distrust the list, so only a sample is kept.
@@ -70,7 +73,10 @@ impl ListCompletenessCheck {
         let Some(created) = charge.created_at else {
             return;
         };
-        if self.0.len() >= MAX_KNOWN_CHARGES_TO_VERIFY_LIST || seen.contains_charge(charge) {
+        if charge.class != ChargeStatusClass::Succeeded
+            || self.0.len() >= MAX_KNOWN_CHARGES_TO_VERIFY_LIST
+            || seen.contains_charge(charge)
+        {
             return;
         }
         let paid = charge.details.paid_at.unwrap_or(created);
@@ -84,17 +90,21 @@ impl ListCompletenessCheck {
         });
     }
 
-    /// Checks the expected charges against the periods that a reconciliation round has listed, and the charge ids that
-    /// it saw in them.
-    pub fn check_against_listed_charges(
+    /// Checks the expected charges since `from` against the periods that were listed, and the ids that they showed.
+    pub fn check(
         &mut self,
-        window: TimeWindow,
+        capabilities: ListingCapabilities,
+        from: Instant,
         listed: &CoveredTimeIntervals,
         seen: &ListedChargeIds,
     ) {
+        // An update moves a charge out of its period, so only an empty list is suspect.
+        if capabilities.lists_by_update_time() && !seen.is_empty() {
+            self.0.clear();
+        }
         self.0.retain_mut(|one| {
             one.is_missing |= listed.newest_gap(one.period).is_none();
-            one.period.from >= window.from && !one.ids.iter().any(|id| seen.contains(id))
+            one.period.from >= from && !one.ids.iter().any(|id| seen.contains(id))
         });
     }
 
@@ -107,5 +117,14 @@ impl ListCompletenessCheck {
     /// Returns the id of a charge that did not appear in the list although its period was listed.
     pub fn first_missing_charge(&self) -> Option<&ProviderRef> {
         self.0.iter().find(|one| one.is_missing)?.ids.first()
+    }
+
+    pub fn failure(&self, provider: &ProviderName) -> Option<ReconciliationFailure> {
+        let why = format!(
+            "the provider knows the charge {} but does not list it, so the list may cover another location or \
+             account. Check `list_parameters` in [providers.{provider}]",
+            self.first_missing_charge()?
+        );
+        Some(ReconciliationFailure::Calibration { why })
     }
 }

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use payments::ids::ProviderAccount;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListFailure {
     pub kind: ListFailureKind,
@@ -12,6 +14,8 @@ pub struct ListFailure {
 pub enum ListFailureKind {
     /// The provider rejects the request itself, with the status 400, so it has no list of that period.
     Rejected,
+    /// The list has more pages than the reading may take.
+    TooLong,
     /// The list may exist, but could not be read to its end.
     #[default]
     Unavailable,
@@ -34,6 +38,15 @@ impl ListFailure {
         Self {
             kind: ListFailureKind::Unavailable,
             why: why.into(),
+        }
+    }
+
+    /// Names a connected account. A rejection may be about its id, and so no longer shows that there is no list.
+    #[must_use]
+    pub fn on(self, account: Option<&ProviderAccount>) -> Self {
+        match account {
+            Some(account) => Self::unavailable(format!("account {account}: {}", self.why)),
+            None => self,
         }
     }
 }

@@ -24,6 +24,12 @@ pub(super) enum ChargeAttribution<'m> {
     SomePaidRow,
 }
 
+impl ChargeAttribution<'_> {
+    pub fn is_ours(&self) -> bool {
+        matches!(self, Self::Purchase(_) | Self::SomePaidRow)
+    }
+}
+
 pub(super) struct MatchedPurchase<'m> {
     pub purchase: PurchaseKey,
     /// The payment row that matches the charge most strongly.

@@ -1,13 +1,12 @@
-//! One round of live reconciliation. The caller asks for a [`ReconciliationStep`], carries it out and hands the result
-//! back, until no step is left or its time is up. Then it calls [`ReconciliationRound::finish`].
+//! The books of one round of live reconciliation. They say what is due and record each result, while the engine does the
+//! reading. [`ReconciliationRound::finish`] closes them.
 //!
 //! The *window* is the recent time that every round has to cover. The *wanted period* is the window, extended back to
-//! where the last complete round ended, so that a pause leaves no gap. A round passes through the values of `Stage` in
-//! their order, and is complete once every account has been listed for the wanted period and every charge is judged.
+//! where the last complete round ended, so that a pause leaves no gap. A round is complete once every account has been
+//! listed for the wanted period and every charge is judged.
 
 mod by_row;
 mod changes;
-mod for_look_up;
 mod listing;
 mod planning;
 mod quiet;
@@ -15,22 +14,20 @@ mod reading;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::asked_rows::{PaymentRowSelection, PaymentRowToLookUp};
+use crate::asked_rows::PaymentRowToLookUp;
 use crate::coverage;
 use crate::coverage::CoveredTimeIntervals;
 use crate::list_check::ListedChargeIds;
 use crate::list_failure::ListFailure;
 use crate::periods::{PaidRowChecksum, Standing};
-use crate::rows::{BookedRefundSelection, DatabaseRowMatches, PaymentMethodGroup, PaymentRow};
+use crate::rows::{DatabaseRowMatches, PaymentMethodGroup, PaymentRow};
 use crate::state::{
     ChargeFilterValidity, LiveReconciliationPhase, LiveReconciliationSettings,
     RECONCILIATION_START_TOLERANCE, ReconciliationFailure, ReconciliationState,
 };
 use crate::tracked::{ChargeId, PurchaseKey, TrackedCharge};
 use payments::calibration::ProviderCalibrationReport;
-use payments::evidence::ObservedCharge;
 use payments::ids::{PaymentId, ProviderAccount, ProviderRef};
-use payments::links::ChargeMetadataFields;
 use payments::query::TimeWindow;
 use payments::record::Choice;
 use payments::time::{Instant, Seconds};
@@ -49,13 +46,6 @@ const HIGH_VOLUME_LISTING_OVERLAP: Seconds = Seconds(120);
 
 /// The maximum number of responses to a lookup by id that are remembered.
 const MAX_FETCHED_ID_CACHE_SIZE: usize = 10_000;
-
-/// A charge as the provider returned it.
-#[derive(Debug, Clone)]
-pub struct ListedCharge {
-    pub charge: ObservedCharge,
-    pub fields: ChargeMetadataFields,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChargeListingPurpose {
@@ -85,136 +75,79 @@ pub struct ChargePeriodToList {
     pub accounts: Vec<Option<ProviderAccount>>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ReconciliationStep {
-    /// The caller calibrates the provider, and passes the result to [`ReconciliationRound::apply_calibration`].
-    Calibrate,
-    /// The caller reads the newest application fees, and passes them to [`ReconciliationRound::add_sellers`].
-    ListSellers,
-    /// The caller reads the payment rows grouped by payment method and provider account, and passes the groups to
-    /// [`ReconciliationRound::apply_method_groups`]. An account is in use if it has a payment since this time.
-    ReadGroups(Instant),
-    /// The caller reads the page of connected accounts at this cursor, and passes it to
-    /// [`ReconciliationRound::add_account_page`].
-    ListAccounts(Option<String>),
-    /// The caller lists these quiet accounts, passes their charges to [`ReconciliationRound::process_charge_page`], and then
-    /// calls [`ReconciliationRound::end_turns`].
-    TakeTurns(Vec<AccountTurn>),
-    /// The caller reads the checksums of these periods, and passes them to [`ReconciliationRound::verify_paid_rows`].
-    VerifyRows(Vec<TimeWindow>),
-    /// The caller lists the charges of a period, passes each page to [`ReconciliationRound::process_charge_page`], and then calls
-    /// [`ReconciliationRound::process_listed_period`].
-    List(ChargePeriodToList),
-    /// The caller lists refunds or disputes, and passes the result to [`ReconciliationRound::queue_changed_charges`].
-    ListChanges(ChangeListRequest),
-    /// The caller reads the unfinished payment rows since this time, and passes them to
-    /// [`ReconciliationRound::queue_open_payment_fetches`].
-    ReadOpenRows(Instant),
-    /// The caller reads booked refunds, and passes them to [`ReconciliationRound::queue_booked_refunds`].
-    ReadBookedRefunds(BookedRefundSelection),
-    /// The caller fetches these charges by their ids, and passes each result to [`ReconciliationRound::process_fetched_charge`].
-    Read(Vec<ChargeId>),
-    /// The caller has to read the unpaid payment rows that match each of the two selections, and pass them to
-    /// [`ReconciliationRound::queue_lookups_for_unpaid_payments`].
-    ReadUnpaidRows([PaymentRowSelection; 2]),
-    /// The caller looks up the given payment rows at the provider, and passes the responses to
-    /// [`ReconciliationRound::process_row_lookup_responses`].
-    AskRows(Vec<PaymentRowToLookUp>),
-    /// The caller looks up the selected paid rows at the provider, and then calls
-    /// [`ReconciliationRound::advance_paid_row_scan`]. The number identifies the age band that the rows belong to.
-    AskPaidRows(usize, PaymentRowSelection),
-    /// The caller reads the payment rows of the tracked charges, and passes them to [`ReconciliationRound::compare_tracked_charges`].
-    Judge,
-}
-
-/// The stage that a round of live reconciliation will run next. Between stages, the round fetches single charges
-/// (`Read`) and compares charges with rows (`Judge`) whenever that is needed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    Calibration,
-    /// Reads which connected accounts have just sold.
-    Sellers,
-    /// Reads which payment methods and accounts are in use.
-    Groups,
-    /// Reads the first page of the connected accounts.
-    Accounts,
-    /// Checks whether the paid rows of periods that were compared earlier have changed since.
-    Checksums,
-    /// Lists the newest charges.
-    Newest,
-    /// Lists new refunds and disputes.
-    Changes,
-    /// Fetches the charges of unfinished rows.
-    OpenRows,
-    /// Paid payment rows are looked up one by one, because the provider has no list of charges. The rows are grouped by
-    /// age, and the value is the index of the next age group.
-    Paid(usize),
-    /// Lists what the wanted period still lacks.
-    Older,
-}
-
 #[derive(Debug)]
 pub struct ReconciliationRound<'r> {
     state: &'r mut ReconciliationState,
     scope: &'r LiveReconciliationSettings,
     now: Instant,
-    stage: Stage,
-    needs_judging: bool,
-    /// The number of charges that were read by id since the last judgement.
-    unjudged_reads: usize,
-    /// Whether a database has failed to respond in this reconciliation round. If so, listing more charges would not
-    /// extend the reconciled period.
-    is_stalled: bool,
-    /// The accounts that are listed in this round. One that fails leaves them.
-    accounts: BTreeSet<Option<ProviderAccount>>,
-    /// The accounts that are in use, but left out of this round because they have no new payment.
-    resting: BTreeSet<Option<ProviderAccount>>,
-    failed_accounts: BTreeSet<Option<ProviderAccount>>,
-    turns: quiet::Turns,
-    /// The first failure that did not end the round.
-    failure: Option<ReconciliationFailure>,
     /// The start of the oldest period that this round compares.
     since: Instant,
     overlap: Seconds,
     /// Whether the window has so few charges that all of it is listed.
     lists_whole_window: bool,
-    /// The runs of earlier periods whose checksums are still to be read.
-    verifications: Vec<Vec<TimeWindow>>,
-    /// The lists of refunds or disputes that are still to be read, each with its account.
-    change_lists: Vec<(Option<ProviderAccount>, String)>,
-    /// The databases whose booked refunds are still to be read.
-    refund_databases: BTreeSet<usize>,
-    /// The times that this round has listed for all accounts, so that it lists none twice.
-    listed: CoveredTimeIntervals,
-    /// The periods that have been listed for an account, but are not yet recorded in the shared cache of charges.
-    periods: Vec<(Option<ProviderAccount>, TimeWindow)>,
-    /// The ids that this round's lists have shown. A charge that exists and is not among them shows a faulty list.
-    listed_ids: ListedChargeIds,
-    /// The charges that a list of this round has shown with their refunds and disputes.
-    compared_ids: ListedChargeIds,
-    /// The times of the charges that the current listing has shown.
-    listed_times: Vec<Instant>,
-    /// The number of charges in the provider's list that match rows of our database. A single match is enough to show
-    /// that the list works.
-    listed_ours: usize,
-    /// The ids on paid rows that matched no listed charge.
-    unmatched: BTreeSet<ProviderRef>,
-    /// The paid payment rows that were matched to a charge in this reconciliation round, each with its time. A row is
-    /// removed once the period that contains its time has been reconciled.
-    matched: BTreeMap<(usize, PaymentId), Instant>,
-    /// Paid or authorised rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
-    paid_with_declined_id: Vec<(usize, PaymentRow)>,
+    needs_judging: bool,
+    /// Whether a database has failed to respond. Listing more charges would then not extend the compared period.
+    is_stalled: bool,
+    /// The first failure that did not end the round.
+    failure: Option<ReconciliationFailure>,
+    accounts: Accounts,
+    queues: Queues,
+    shown: Shown,
     /// The charges that are assumed to pay a payment row that stores no provider id, by purchase. A second such charge
     /// for the same purchase turns both into a reconciliation finding.
     assumed: BTreeMap<PurchaseKey, TrackedCharge>,
-    /// The purchases (orders or payments) of the charges that reconciliation tracks.
+    /// The purchases of the tracked charges.
     watched: BTreeSet<PurchaseKey>,
-    /// Charge ids that are fetched if time allows. The reconciliation is complete without them.
+}
+
+/// The part that each account takes in a round.
+#[derive(Debug, Default)]
+struct Accounts {
+    /// One that fails leaves these.
+    listed: BTreeSet<Option<ProviderAccount>>,
+    /// They are in use, but have no new payment.
+    resting: BTreeSet<Option<ProviderAccount>>,
+    failed: BTreeSet<Option<ProviderAccount>>,
+    turns: quiet::Turns,
+}
+
+/// What a round still has to read, beside the queues that outlast it in the state.
+#[derive(Debug, Default)]
+struct Queues {
+    /// The lists of refunds or disputes, each with its account.
+    change_lists: Vec<(Option<ProviderAccount>, String)>,
+    /// The databases whose booked refunds are unread.
+    refund_databases: BTreeSet<usize>,
+    /// The rows that are looked up one by one, at a provider without a list.
+    rows: Vec<PaymentRowToLookUp>,
+    /// Whether the open rows have been read. They follow the lists of changes.
+    has_open_rows: bool,
+    /// The charges that are read if time allows. The round is complete without them.
     optional: Vec<ChargeId>,
-    /// The payment rows that are still to be looked up one by one, at a provider that has no list of charges.
-    due_rows: Vec<PaymentRowToLookUp>,
-    /// The charges that could not be read in this round.
+    /// The charges that could not be read, and wait for the next round.
     unreadable: BTreeSet<ChargeId>,
+}
+
+/// What the lists of a round have shown.
+#[derive(Debug, Default)]
+struct Shown {
+    /// The times that were listed for all accounts, so that none is listed twice.
+    times: CoveredTimeIntervals,
+    /// The periods that were listed for an account, and are not yet in the shared cache of charges.
+    periods: Vec<(Option<ProviderAccount>, TimeWindow)>,
+    ids: ListedChargeIds,
+    /// The charges that were shown with their refunds and disputes.
+    whole_ids: ListedChargeIds,
+    /// The times of the charges of the current listing.
+    charge_times: Vec<Instant>,
+    /// Whether a charge has matched one of our rows, which shows that the list works.
+    has_our_charge: bool,
+    /// The ids on paid rows that matched no listed charge.
+    unmatched: BTreeSet<ProviderRef>,
+    /// The paid rows that matched a charge, each with its time. A row is removed once its period is compared.
+    matched: BTreeMap<(usize, PaymentId), Instant>,
+    /// Paid or authorised rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
+    paid_with_declined_id: Vec<(usize, PaymentRow)>,
 }
 
 impl ReconciliationState {
@@ -255,45 +188,48 @@ impl<'r> ReconciliationRound<'r> {
         state.round_at = Some(now);
         state.round_back = Some(scope.back);
         state.requests = 0;
+        state.connected.fee_failure = None;
         if state.phase == LiveReconciliationPhase::NotStarted {
             state.phase = LiveReconciliationPhase::CatchingUp;
         }
         let purchases = state.tracked.values();
         let watched = purchases.filter_map(|one| one.purchase.clone()).collect();
         Self {
-            accounts: state.accounts_to_list(scope),
+            accounts: Accounts {
+                listed: state.accounts_to_list(scope),
+                ..Accounts::default()
+            },
             overlap: state.listing_overlap(),
             state,
             scope,
             now,
-            stage: Stage::Calibration,
-            needs_judging: false,
-            unjudged_reads: 0,
-            is_stalled: false,
-            resting: BTreeSet::new(),
-            failed_accounts: BTreeSet::new(),
-            turns: quiet::Turns::default(),
-            failure: None,
             since: window.from,
             lists_whole_window: false,
-            verifications: Vec::new(),
-            change_lists: Vec::new(),
-            refund_databases: BTreeSet::new(),
-            listed: CoveredTimeIntervals::default(),
-            periods: Vec::new(),
-            listed_ids: ListedChargeIds::default(),
-            compared_ids: ListedChargeIds::default(),
-            listed_times: Vec::new(),
-            listed_ours: 0,
-            unmatched: BTreeSet::new(),
-            matched: BTreeMap::new(),
-            paid_with_declined_id: Vec::new(),
+            needs_judging: false,
+            is_stalled: false,
+            failure: None,
+            queues: Queues::default(),
+            shown: Shown::default(),
             assumed: BTreeMap::new(),
             watched,
-            optional: Vec::new(),
-            due_rows: Vec::new(),
-            unreadable: BTreeSet::new(),
         }
+    }
+
+    pub fn now(&self) -> Instant {
+        self.now
+    }
+
+    pub fn needs_judging(&self) -> bool {
+        self.needs_judging
+    }
+
+    pub fn is_stalled(&self) -> bool {
+        self.is_stalled
+    }
+
+    /// Whether the rows of a payment method belong to this round's provider.
+    pub fn is_own_method(&self, method: &str) -> bool {
+        self.state.is_payment_method_of_provider(self.scope, method)
     }
 
     pub fn state(&self) -> &ReconciliationState {
@@ -324,21 +260,24 @@ impl<'r> ReconciliationRound<'r> {
             });
         }
         self.state.store_calibration_unless_failed(report);
-        self.stage = Stage::Sellers;
         Ok(())
+    }
+
+    /// An account is in use if a row has named it since this time.
+    pub fn start_of_accounts_in_use(&self) -> Instant {
+        let from = self.comparison_window().from;
+        (self.state.compared_to).map_or(from, |stopped| stopped.min(from))
     }
 
     /// Takes the groups of each database, or `None` for one that has not responded.
     pub fn apply_method_groups(&mut self, databases: Vec<Option<Vec<PaymentMethodGroup>>>) {
-        self.refund_databases = (0..databases.len()).collect();
+        self.queues.refund_databases = (0..databases.len()).collect();
         self.store_groups(databases);
         let from = self.state.wanted_period(self.scope, self.now).from;
         self.state.connected.expire_sales(from, self.now);
         self.choose_accounts();
         self.hand_over_positions();
         self.since = self.state.wanted_period(self.scope, self.now).from;
-        self.stage = Stage::Accounts;
-        self.plan_verifications();
         self.plan_listings();
         self.plan_change_lists();
     }
@@ -373,17 +312,20 @@ impl<'r> ReconciliationRound<'r> {
                     .is_some_and(|account| account.sold_at.is_some())
         });
         let (state, scope, now) = (&*self.state, self.scope, self.now);
-        (self.resting, self.accounts) = (state.accounts_to_list(scope).into_iter())
+        (self.accounts.resting, self.accounts.listed) = (state.accounts_to_list(scope).into_iter())
             .partition(|account| state.is_resting(account.as_ref(), scope, now));
     }
 
-    /// Has the checksums read once in each interval, however many rounds it takes to catch up.
-    fn plan_verifications(&mut self) {
+    /// Returns the runs of earlier periods whose checksums are due, newest first. They are read once in each interval,
+    /// however many rounds it takes to catch up.
+    pub fn due_verifications(&mut self) -> Vec<Vec<TimeWindow>> {
         let earliest = RECONCILIATION_START_TOLERANCE.after(self.scope.every.before(self.now));
-        if (self.state.rows_verified_at).is_none_or(|at| at <= earliest || at > self.now) {
-            self.verifications = self.state.periods.next_verifications();
-            self.state.rows_verified_at = Some(self.now);
+        if (self.state.rows_verified_at).is_some_and(|at| earliest < at && at <= self.now) {
+            return Vec::new();
         }
+        self.state.rows_verified_at = Some(self.now);
+        let runs = self.state.periods.next_verifications();
+        runs.into_iter().rev().collect()
     }
 
     /// Takes each database's checksums of a run of periods.
@@ -401,14 +343,7 @@ impl<'r> ReconciliationRound<'r> {
 
     /// Notes a failure that leaves the rest of the round possible. The result is NOT KNOWN nevertheless.
     fn note_failure(&mut self, account: Option<&ProviderAccount>, failure: ListFailure) {
-        let failure = match account {
-            // A rejection may be about the connected account's id, so it does not show that there is no list.
-            Some(account) => {
-                ListFailure::unavailable(format!("account {account}: {}", failure.why))
-            }
-            None => failure,
-        };
-        self.failure.get_or_insert(failure.into());
+        self.failure.get_or_insert(failure.on(account).into());
     }
 
     /// Compares the charges that live reconciliation is tracking with their payment rows. `databases` has the same form
@@ -416,10 +351,10 @@ impl<'r> ReconciliationRound<'r> {
     pub fn compare_tracked_charges(
         &mut self,
         databases: &[Option<DatabaseRowMatches>],
-        now: Instant,
     ) -> BTreeMap<usize, Vec<Choice>> {
         let listed = self
-            .listed
+            .shown
+            .times
             .newest_interval()
             .filter(|listed| listed.to == self.comparison_window().to);
         let listed_since = match self.scope.capabilities.list {
@@ -427,11 +362,11 @@ impl<'r> ReconciliationRound<'r> {
             // The lookup of a row returns its charges of any time.
             None => Some(Instant::MIN_UTC),
         };
-        (self.needs_judging, self.unjudged_reads) = (false, 0);
+        self.needs_judging = false;
         self.state.compare_charges_after_listing(
             self.scope,
             databases,
-            now,
+            self.now,
             self.since,
             listed_since,
         )
@@ -441,17 +376,16 @@ impl<'r> ReconciliationRound<'r> {
         let state = &self.state;
         if self.scope.capabilities.list.is_none() {
             return state.covered.newest_gap(self.comparison_window()).is_none()
-                && state.unread.is_empty()
-                && self.stage != Stage::Calibration;
+                && state.unread.is_empty();
         }
-        self.stage == Stage::Older
+        self.queues.has_open_rows
             && self.next_required_listing().is_none()
             && state
                 .periods
                 .with_standing(Standing::Stale)
                 .next()
                 .is_none()
-            && self.refund_databases.is_empty()
+            && self.queues.refund_databases.is_empty()
             && state.unread.is_empty()
             && state.changed.is_empty()
     }
@@ -465,10 +399,10 @@ impl<'r> ReconciliationRound<'r> {
             self.state.compared_to = Some(to);
             self.state.items.compared_to = self.state.items.compared_to.max(Some(to));
         }
-        if self.stage != Stage::Older || self.needs_judging {
+        if !self.queues.has_open_rows || self.needs_judging {
             return;
         }
-        for account in self.accounts.clone() {
+        for account in self.accounts.listed.clone() {
             if (self
                 .state
                 .account_gaps(account.as_ref(), self.scope, self.now))
@@ -490,7 +424,7 @@ impl<'r> ReconciliationRound<'r> {
             ChargeFilterValidity::NoneSeen | ChargeFilterValidity::AcceptsSome => None,
         };
         let problem = (problem.or(self.failure.clone()).or(wrong_filter))
-            .or_else(|| self.incomplete_list_error());
+            .or_else(|| self.state.list_check.failure(&self.scope.provider));
         let is_complete = problem.is_none() && self.is_complete();
         self.advance_positions(is_complete);
         let state = self.state;

@@ -352,30 +352,6 @@ impl ReconciliationState {
         self.periods.recent_charges(HIGH_VOLUME_PERIOD) > HIGH_VOLUME_CHARGES
     }
 
-    /// Returns an empty reconciliation state in which a provider lookup can list the charges of one account with
-    /// [`crate::ReconciliationRound`].
-    #[must_use]
-    pub fn empty_state_for_charge_listing(
-        &self,
-        scope: &LiveReconciliationSettings,
-        account: Option<ProviderAccount>,
-    ) -> Self {
-        Self {
-            resolved: self.resolved.clone(),
-            learned_methods: self.learned_methods.clone(),
-            groups: vec![PaymentMethodGroup {
-                method: scope.provider.as_str().to_lowercase(),
-                account,
-                is_recent: true,
-                oldest_unfinished: None,
-                newest: None,
-                oldest_paid: None,
-                open_days: BTreeMap::new(),
-            }],
-            ..Self::new(scope)
-        }
-    }
-
     pub fn phase(&self) -> &LiveReconciliationPhase {
         &self.phase
     }

@@ -140,7 +140,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "Pages that are read of the provider's charges of one period.",
-                    count(engine::live::MAX_PAGES_PER_WINDOW),
+                    count(engine::charges::MAX_PAGES_PER_WINDOW),
                 ),
                 (
                     "Pages that are read of the list of disputes at Square or Razorpay. This limit applies to lookups too.",

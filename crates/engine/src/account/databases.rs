@@ -22,7 +22,7 @@ use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
 use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use reconcile::shared::Shared;
-use reconcile::{DatabaseRowMatches, ReconciliationFailure};
+use reconcile::{DatabaseRowMatches, ListedCharge, ReconciliationFailure, ReconciliationState};
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
 const SLOW_DATABASE_MARGIN: Duration = Duration::from_secs(1);
@@ -135,6 +135,18 @@ impl SharedDatabases {
         (0..self.all.len()).find_map(|index| self.failure_of(index))
     }
 
+    /// Fails once a database has failed, since a charge may belong to it.
+    pub fn ensure_all_respond(&self) -> Result<(), ReconciliationFailure> {
+        self.first_failure().map_or(Ok(()), Err)
+    }
+
+    pub fn ensure_any_responds(&self) -> Result<(), ReconciliationFailure> {
+        if self.any_responding() {
+            return Ok(());
+        }
+        self.ensure_all_respond()
+    }
+
     /// Starts an update of the reconciliation results: clears earlier failures, then marks a database as failed if some
     /// of its rows may be invisible, as on a lagging standby.
     pub async fn reset_failures_and_recheck(&mut self) {
@@ -206,6 +218,19 @@ impl SharedDatabases {
     ) -> Vec<Option<DatabaseRowMatches>> {
         let shared: Vec<_> = charges.iter().cloned().map(Shared::from).collect();
         self.rows_matching_shared_charges(provider, &shared).await
+    }
+
+    /// Returns the same for listed charges, after adding the other ids under which rows are known to store them.
+    pub async fn rows_matching_listed_charges(
+        &mut self,
+        provider: &HttpProvider,
+        state: &ReconciliationState,
+        listed: &mut [ListedCharge],
+    ) -> Vec<Option<DatabaseRowMatches>> {
+        state.add_known_aliases(listed, provider.listing_capabilities());
+        let charges = listed.iter().map(|listed| listed.charge.clone().into());
+        let charges: Vec<_> = charges.collect();
+        self.rows_matching_shared_charges(provider, &charges).await
     }
 
     pub async fn rows_matching_shared_charges(

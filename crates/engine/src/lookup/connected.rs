@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::account::ProviderAccountContext;
+use crate::account::{CONCURRENT_READS, ProviderAccountContext};
 use crate::clock;
-use crate::live::CONCURRENT_ACCOUNTS;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::time::Instant;
 use provider::InspectedCharge;
@@ -83,7 +82,7 @@ impl ProviderAccountContext {
     ) -> Result<Option<InspectedCharge>, String> {
         let elapsed = clock::stopwatch();
         let mut gap = known.gap.clone();
-        for (step, accounts) in known.accounts.chunks(CONCURRENT_ACCOUNTS).enumerate() {
+        for (step, accounts) in known.accounts.chunks(CONCURRENT_READS).enumerate() {
             if elapsed() >= budget {
                 if step > 0 {
                     self.note_search_in_vain(id);
@@ -91,7 +90,7 @@ impl ProviderAccountContext {
                 return Err(format!(
                     "there was time to ask only {} of its {} connected accounts. Run unstuck \
                      check, which finds a charge without a row on any of them",
-                    step * CONCURRENT_ACCOUNTS,
+                    step * CONCURRENT_READS,
                     known.accounts.len()
                 ));
             }

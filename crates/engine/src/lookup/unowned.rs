@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use super::listing::Listing;
 use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::live::list_charges_for_lookup;
 use payments::evidence::ObservedCharge;
 use payments::query::TimeWindow;
 use reconcile::ReconciliationState;
@@ -36,7 +36,7 @@ pub(crate) async fn list_unowned_charges(
     let mut known = state.cached_provider_charges().clone();
     let gaps = known.unlisted_parts(&periods);
     if !gaps.is_empty() {
-        let listing = list_charges_for_lookup(account, &state, None, gaps, &[], TIME_LIMIT);
+        let listing = Listing::new(account, &state, None).list_periods(gaps, &[], TIME_LIMIT);
         // After a failure the periods stay unlisted, which is all that the caller needs to know.
         if let Ok(listed) = Box::pin(listing).await {
             known.merge_all(&listed);

@@ -1,6 +1,6 @@
 //! Has live reconciliation judge a few pages of a provider's history, to show whether a mapping is right.
 //!
-//! It runs the steps of an ordinary round on an empty state, and saves nothing.
+//! It keeps the books of an ordinary round on an empty state, and saves nothing.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,8 +9,7 @@ use crate::account::ProviderAccountContext;
 use crate::account::databases::SlowDatabasePolicy;
 use crate::act::session::OperatorSession;
 use crate::clock;
-use crate::live::slices::SliceQueue;
-use crate::live::steps::{ListingUser, ReconciliationWorker, Stretch};
+use crate::live::comparer::Comparer;
 use crate::service_store::ServiceStore;
 use crate::watch::observer::{Observer, SnapshotDetailLevel};
 use crate::watch::sources::ExternalDataSources;
@@ -23,7 +22,7 @@ use reconcile::rule::RuleReport;
 use reconcile::{
     ChargeListingPurpose, ChargePeriodToList, DatabaseRowMatches, ListedCharge, ListedPeriod,
     ListingReach, ReconciliationFailure, ReconciliationRound, ReconciliationState,
-    ReconciliationStep, RowMatchStrength,
+    RowMatchStrength,
 };
 use rehearsal::comparison::{JudgedSample, SampledCharge, SampledFinding, SampledRow, Tie};
 use store::comparing::sample::{Accounts, MAX_SAMPLED_ROWS, RowSelection, RowWithStatus};
@@ -96,8 +95,7 @@ struct Ties {
 
 struct Sampler<'s, 'r> {
     store: &'s ServiceStore,
-    worker: ReconciliationWorker<'s>,
-    round: ReconciliationRound<'r>,
+    comparer: Comparer<'s, 'r>,
     reading: Reading,
     obstacle: Option<String>,
 }
@@ -113,20 +111,13 @@ async fn add_provider(
     let mut state = ReconciliationState::new(&scope);
     let mut databases = account.databases();
     databases.slow_databases = SlowDatabasePolicy::Await;
-    // The sample's pages are listed directly, so nothing is ever queued.
-    let (mut slices, _) = SliceQueue::new(account.provider());
     let mut sampler = Sampler {
         store,
-        worker: ReconciliationWorker {
+        comparer: Comparer {
             account,
-            provider: account.provider(),
             databases: &mut databases,
-            now,
-            slices: &mut slices,
-            stretch: Stretch::FIRST_OF_LOOKUP,
-            user: ListingUser::Lookup,
+            books: &mut ReconciliationRound::begin(&mut state, &scope, now),
         },
-        round: ReconciliationRound::begin(&mut state, &scope, now),
         reading: Reading::default(),
         obstacle: None,
     };
@@ -137,16 +128,18 @@ async fn add_provider(
 
 impl Sampler<'_, '_> {
     async fn run(&mut self) -> Result<(), StoreError> {
-        self.step(ReconciliationStep::Calibrate).await;
+        let calibrated = Box::pin(self.comparer.calibrate()).await;
+        self.note(calibrated);
         for account in self.accounts().await? {
-            let (provider, now) = (self.worker.provider, self.worker.now);
+            let (provider, now) = (self.comparer.account.provider(), self.comparer.books.now());
             let listed = Box::pin(provider.sample_charges(account.as_ref(), now)).await;
             Box::pin(self.compare_listed(listed, account)).await?;
         }
         let mut reads = 0;
         loop {
-            self.step(ReconciliationStep::Judge).await;
-            let ids = self.round.ids_to_read();
+            self.comparer.judge().await;
+            self.note(self.comparer.databases.ensure_any_responds());
+            let ids = self.comparer.books.ids_to_read();
             if ids.is_empty() {
                 break;
             }
@@ -157,7 +150,8 @@ impl Sampler<'_, '_> {
             }
             let ids: Vec<_> = ids.into_iter().take(MAX_READS - reads).collect();
             reads += ids.len();
-            self.step(ReconciliationStep::Read(ids)).await;
+            let read = Box::pin(self.comparer.read(ids)).await;
+            self.note(read);
         }
         // A reading can show that a stored id, such as that of a checkout, belongs to a listed charge.
         if reads > 0 {
@@ -168,22 +162,18 @@ impl Sampler<'_, '_> {
         Ok(())
     }
 
-    /// A step that fails would make `check` say NOT KNOWN. The sample goes on, since it can still show why.
-    async fn step(&mut self, step: ReconciliationStep) {
-        if let Err(failure) = Box::pin(self.worker.run_step(step, &mut self.round)).await {
-            self.note(&failure);
+    /// A failure would make `check` say NOT KNOWN. The sample goes on, since it can still show why.
+    fn note(&mut self, result: Result<(), ReconciliationFailure>) {
+        if let Err(failure) = result {
+            self.obstacle.get_or_insert_with(|| failure.to_string());
         }
-    }
-
-    fn note(&mut self, failure: &ReconciliationFailure) {
-        self.obstacle.get_or_insert_with(|| failure.to_string());
     }
 
     async fn accounts(&self) -> Result<Vec<Option<ProviderAccount>>, StoreError> {
         if !self.store.knows_provider_accounts() {
             return Ok(vec![None]);
         }
-        let since = SAMPLE_REACH.before(self.worker.now);
+        let since = SAMPLE_REACH.before(self.comparer.books.now());
         let mut groups = self.store.payment_methods_and_accounts(since).await?;
         groups.sort_by_key(|group| std::cmp::Reverse(group.newest));
         let mut accounts = vec![None];
@@ -199,10 +189,12 @@ impl Sampler<'_, '_> {
         &mut self,
         charges: &mut [ListedCharge],
     ) -> Result<Vec<Option<DatabaseRowMatches>>, StoreError> {
-        self.round.add_known_aliases(charges);
-        let charges: Vec<_> = charges.iter().map(|listed| listed.charge.clone()).collect();
-        let databases = &mut *self.worker.databases;
-        let matches = databases.rows_matching_charges(self.worker.provider, &charges);
+        let (provider, state) = (
+            self.comparer.account.provider(),
+            self.comparer.books.state(),
+        );
+        let databases = &mut *self.comparer.databases;
+        let matches = databases.rows_matching_listed_charges(provider, state, charges);
         let matches = Box::pin(matches).await;
         match databases.first_failure() {
             Some(failure) => Err(StoreError::CannotAnswer {
@@ -218,18 +210,14 @@ impl Sampler<'_, '_> {
         account: Option<ProviderAccount>,
     ) -> Result<(), StoreError> {
         if let Some(failure) = listed.failure {
-            self.note(&failure.into());
+            self.note(Err(failure.into()));
         }
         let matches = self.match_rows(&mut listed.charges).await?;
         let ties = ties_of(&matches, listed.charges.len());
         let purpose = ChargeListingPurpose::Compare;
         let page = listed.charges.clone();
-        let processed = self
-            .round
-            .process_charge_page(page, account.as_ref(), purpose, &matches);
-        if let Err(failure) = processed {
-            self.note(&failure);
-        }
+        let processed = (self.comparer.books).process_charge_page(page, purpose, &matches);
+        self.note(processed);
         let named = matches.iter().flatten().flat_map(|matches| &matches.rows);
         let selection = RowSelection {
             periods: &listed.periods,
@@ -252,7 +240,7 @@ impl Sampler<'_, '_> {
                 paid: vec![Some(paid.cloned().collect())],
                 ..ListedPeriod::default()
             };
-            self.round.process_listed_period(&listing, found);
+            self.comparer.books.process_listed_period(&listing, found);
         }
         self.reading.charges.extend(listed.charges);
         self.reading.ties.extend(ties);
@@ -261,7 +249,7 @@ impl Sampler<'_, '_> {
     }
 
     fn add_to(self, sample: &mut JudgedSample) {
-        let filter = &self.worker.account.scope.filter;
+        let filter = &self.comparer.account.scope.filter;
         for (listed, ties) in self.reading.charges.into_iter().zip(self.reading.ties) {
             if matches!(ties.tie, Tie::Stored(_)) || listed.charge.passes(filter, &listed.fields) {
                 sample.charges.push(SampledCharge {
@@ -271,7 +259,7 @@ impl Sampler<'_, '_> {
                 });
             }
         }
-        let findings = self.round.state().findings();
+        let findings = self.comparer.books.state().findings();
         sample
             .findings
             .extend(findings.map(|finding| SampledFinding {
@@ -289,7 +277,7 @@ impl Sampler<'_, '_> {
             let has_unlisted_charge =
                 row.was_paid() && row.provider_ref.is_some() && self.obstacle.is_none();
             if concerned.contains(&row.payment)
-                || (self.round.is_own_method(&row.method) && !has_unlisted_charge)
+                || (self.comparer.books.is_own_method(&row.method) && !has_unlisted_charge)
             {
                 add_row(sample, sampled);
             }

@@ -1,12 +1,11 @@
-//! The steps of a round at a provider that has no list by time, and is asked about each row.
+//! The books of a round at a provider that has no list by time, and is asked about each row.
 
 use std::collections::BTreeSet;
 
-use super::{ReconciliationRound, ReconciliationStep, Stage};
+use super::ReconciliationRound;
 use crate::ListFailureKind;
 use crate::asked_rows::{
-    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp,
-    RECHECK_INTERVALS_BY_PAID_ROW_AGE, RowLookupResponse,
+    PaymentRowSelection, PaymentRowStateFilter, PaymentRowToLookUp, RowLookupResponse,
 };
 use crate::purchases::{ChargeAttribution, match_to_purchases};
 use crate::rows::{DatabaseRowMatches, PaymentRow};
@@ -26,51 +25,38 @@ const ROW_LOOKUP_BATCH_SIZE: usize = 24;
 const MAX_OLD_UNFINISHED_ROW_LOOKUPS: usize = 5_000;
 
 impl ReconciliationRound<'_> {
-    pub(super) fn next_step_without_charge_list(&mut self) -> Option<ReconciliationStep> {
-        if self.stage == Stage::Newest {
-            self.stage = Stage::Paid(0);
-            return Some(ReconciliationStep::ReadUnpaidRows(
-                self.unpaid_rows_to_look_up(),
-            ));
-        }
-        if self.needs_judging {
-            return Some(ReconciliationStep::Judge);
-        }
-        if let Some(step) = self.read_step(self.state.unread.iter().chain(&self.state.changed)) {
-            return Some(step);
-        }
-        // The paid rows come first, because they are few and calibrate the lookup by reference.
-        while let Stage::Paid(band) = self.stage
-            && band < RECHECK_INTERVALS_BY_PAID_ROW_AGE.len()
-        {
-            self.stage = Stage::Paid(band + 1);
-            if let Some(selection) = self
-                .state
-                .asked_rows
-                .next_paid_rows_to_recheck(band, self.now)
-            {
-                return Some(ReconciliationStep::AskPaidRows(band, selection));
-            }
-        }
-        if !self.due_rows.is_empty() {
-            let rows = self
-                .due_rows
-                .drain(..self.due_rows.len().min(ROW_LOOKUP_BATCH_SIZE));
-            return Some(ReconciliationStep::AskRows(rows.collect()));
-        }
-        if self.stage != Stage::Older {
-            self.stage = Stage::Older;
-            if !self.is_stalled && self.failure.is_none() {
-                let window = self.comparison_window();
-                self.state.covered.add(window);
-            }
-            self.queue_open_payment_fetches(Vec::new());
-        }
-        self.read_step(self.optional.iter().rev())
+    pub fn paid_rows_to_recheck(&self, band: usize) -> Option<PaymentRowSelection> {
+        (self.state.asked_rows).next_paid_rows_to_recheck(band, self.now)
     }
 
-    fn unpaid_rows_to_look_up(&self) -> [PaymentRowSelection; 2] {
-        let window = self.comparison_window();
+    pub fn next_rows_to_ask_about(&mut self) -> Option<Vec<PaymentRowToLookUp>> {
+        let count = self.queues.rows.len().min(ROW_LOOKUP_BATCH_SIZE);
+        (count > 0).then(|| self.queues.rows.drain(..count).collect())
+    }
+
+    /// The window counts as covered once every due row was asked about without a failure.
+    pub fn end_row_lookups(&mut self) {
+        if !self.is_stalled && self.failure.is_none() {
+            let window = self.comparison_window();
+            self.state.covered.add(window);
+        }
+        self.queue_open_payment_fetches(Vec::new());
+    }
+
+    pub fn unpaid_rows_to_look_up(
+        &self,
+        statements: &[Vec<AppliedStatement>],
+    ) -> [PaymentRowSelection; 2] {
+        let mut window = self.comparison_window();
+        // A payment from before the window is still watched if its `none` was stated since.
+        let watched = statements
+            .iter()
+            .flatten()
+            .filter_map(|stated| stated.watched);
+        let recent = watched.filter(|period| period.to > window.from);
+        window.from = recent
+            .map(|period| period.from)
+            .fold(window.from, Instant::min);
         let before = TimeWindow {
             from: Instant::UNIX_EPOCH,
             to: window.from,
@@ -137,7 +123,7 @@ impl ReconciliationRound<'_> {
                 );
             }
             let own = self.payment_rows_for_this_provider(database, rows);
-            self.due_rows.extend(own);
+            self.queues.rows.extend(own);
         }
         let asked = &self.state.asked_rows;
         let is_watched = |one: &PaymentRowToLookUp| {
@@ -147,9 +133,12 @@ impl ReconciliationRound<'_> {
                     && stated.is_unconfirmed(asked.last_lookup_time(one))
             })
         };
-        self.due_rows
+        self.queues
+            .rows
             .retain(|one| asked.is_lookup_due(one, self.scope, self.now) || is_watched(one));
-        self.due_rows.sort_by_key(|one| asked.last_lookup_time(one));
+        self.queues
+            .rows
+            .sort_by_key(|one| asked.last_lookup_time(one));
     }
 
     pub fn can_find_charges_by_reference(&self) -> bool {

@@ -58,7 +58,7 @@ impl ReconciliationRound<'_> {
         let window = self.comparison_window();
         let shows_changes =
             self.lists_whole_window && !self.scope.capabilities.lists_partial_charge_data();
-        for account in self.accounts.iter().rev() {
+        for account in self.accounts.listed.iter().rev() {
             let lists = &mut self.state.progress_mut(account.as_ref()).changes;
             let names = || {
                 self.scope
@@ -75,15 +75,17 @@ impl ReconciliationRound<'_> {
                     || list.refusal.is_some()
                     || list.unfinished.is_some()
                 {
-                    self.change_lists.push((account.clone(), name.clone()));
+                    self.queues
+                        .change_lists
+                        .push((account.clone(), name.clone()));
                 }
             }
         }
     }
 
-    pub(super) fn next_change_list(&mut self) -> Option<ChangeListRequest> {
-        (self.change_lists).retain(|(account, _)| self.accounts.contains(account));
-        let (account, list) = self.change_lists.last()?.clone();
+    pub fn next_change_list(&mut self) -> Option<ChangeListRequest> {
+        (self.queues.change_lists).retain(|(account, _)| self.accounts.listed.contains(account));
+        let (account, list) = self.queues.change_lists.last()?.clone();
         let progress = self
             .state
             .progress_of(account.as_ref())?
@@ -135,7 +137,7 @@ impl ReconciliationRound<'_> {
         let page = match page.and_then(|page| page.unless_withdrawn(progress)) {
             Ok(page) => page,
             Err(why) => {
-                self.change_lists.pop();
+                self.queues.change_lists.pop();
                 let failure = ListFailure::unavailable(format!("{list}: {why}"));
                 return self.note_failure(account.as_ref(), failure);
             }
@@ -150,7 +152,7 @@ impl ReconciliationRound<'_> {
             None => progress.listed_to = Some(window.to),
         }
         if is_refused || progress.listed_to >= Some(end) && progress.unfinished.is_none() {
-            self.change_lists.pop();
+            self.queues.change_lists.pop();
         }
         self.add_to_request_count(page.requests);
         for id in page.charges {
@@ -158,7 +160,7 @@ impl ReconciliationRound<'_> {
             let was_read = kept.is_some_and(|kept| {
                 kept.read_at >= self.now && !self.has_only_partial_charge_data(kept)
             });
-            if !was_read && !self.compared_ids.contains(&id) {
+            if !was_read && !self.shown.whole_ids.contains(&id) {
                 let account = account.clone();
                 self.state.changed.insert(ChargeId { id, account });
             }
@@ -166,8 +168,8 @@ impl ReconciliationRound<'_> {
     }
 
     /// Returns the next refunds that have had their time to reach the provider.
-    pub(super) fn next_booked_refunds(&self) -> Option<BookedRefundSelection> {
-        let database = *self.refund_databases.first()?;
+    pub fn next_booked_refunds(&self) -> Option<BookedRefundSelection> {
+        let database = *self.queues.refund_databases.first()?;
         let position = self.state.booked_refunds.get(&database);
         let mut to = REFUND_SENDING_GRACE.before(self.now);
         let from = position.map_or(self.since, |position| position.at).min(to);
@@ -190,7 +192,7 @@ impl ReconciliationRound<'_> {
         refunds: Option<Vec<BookedRefund>>,
     ) {
         let Some(refunds) = refunds else {
-            self.refund_databases.remove(&selection.database);
+            self.queues.refund_databases.remove(&selection.database);
             return;
         };
         let last = refunds.get(selection.most - 1);
@@ -199,7 +201,7 @@ impl ReconciliationRound<'_> {
             payment: last.map(|last| last.row.payment.clone()),
         };
         if last.is_none() && position.at >= REFUND_SENDING_GRACE.before(self.now) {
-            self.refund_databases.remove(&selection.database);
+            self.queues.refund_databases.remove(&selection.database);
         }
         self.state
             .booked_refunds
@@ -215,7 +217,7 @@ impl ReconciliationRound<'_> {
                 continue;
             };
             let is_refunded = self.cached_charge_state(&id) == Some(ChargeStatusClass::Reversed);
-            if !is_refunded && !self.state.is_tracked(&id) && !self.compared_ids.contains(&id) {
+            if !is_refunded && !self.state.is_tracked(&id) && !self.shown.whole_ids.contains(&id) {
                 let account = row.account;
                 self.state.changed.insert(ChargeId { id, account });
             }

@@ -3,22 +3,21 @@
 mod without_id;
 
 use super::{
-    CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListedCharge, ListingReach,
+    CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListingReach,
     ReconciliationRound,
 };
-use crate::ListFailure;
-use crate::accounts::ListPosition;
+use crate::accounts::{ListPositions, named_account};
 use crate::charge_evidence::{ChargeQueryMethod, listing_is_final_until};
 use crate::comparison::Renewals;
 use crate::coverage::CoveredTimeIntervals;
-use crate::list_check::{ListCompletenessCheck, charge_id_and_aliases};
+use crate::list_check::charge_id_and_aliases;
 use crate::periods::{LateCharge, PaidRowChecksum, Period, Standing};
 use crate::purchases::{ChargeAttribution, MatchedPurchase, match_to_purchases};
 use crate::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use crate::state::{ChargeFilterValidity, MAX_TRACKED_CHARGES, ReconciliationFailure};
 use crate::tracked::{ChargeId, TrackedCharge};
+use crate::{ListFailure, ListedCharge};
 use payments::balance::is_offline_payment_method;
-use payments::evidence::ChargeStatusClass;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::record::{PaymentRowState, UncapturedOrderState};
@@ -67,25 +66,18 @@ impl ReconciliationRound<'_> {
         )
     }
 
-    /// Returns the page from which a list without a filter by time can be read for this period.
-    pub fn list_cursor(
-        &self,
-        account: Option<&ProviderAccount>,
-        window: TimeWindow,
-    ) -> Option<String> {
-        let position = self.state.progress_of(account)?.list_position.as_ref()?;
-        (window.to <= position.before).then(|| position.cursor.clone())
+    pub fn list_positions(&self) -> ListPositions {
+        let accounts = self.state.accounts.iter();
+        let positions = accounts.filter_map(|(name, progress)| {
+            Some((named_account(name), progress.list_position.clone()?))
+        });
+        positions.collect()
     }
 
-    /// Remembers the page on which the listing of a period has ended.
-    pub fn note_list_cursor(
-        &mut self,
-        account: Option<&ProviderAccount>,
-        window: TimeWindow,
-        cursor: String,
-    ) {
-        let before = window.from;
-        self.state.progress_mut(account).list_position = Some(ListPosition { before, cursor });
+    pub fn note_list_positions(&mut self, positions: &ListPositions) {
+        for (account, position) in positions {
+            self.state.progress_mut(account.as_ref()).list_position = Some(position.clone());
+        }
     }
 
     /// Leaves an account whose list has failed out of the rest of this round. Fails if no account is left.
@@ -95,36 +87,15 @@ impl ReconciliationRound<'_> {
         failure: ListFailure,
     ) -> Result<(), ReconciliationFailure> {
         self.state.progress_mut(account).list_position = None;
-        self.accounts.remove(&account.cloned());
-        self.failed_accounts.insert(account.cloned());
+        self.accounts.listed.remove(&account.cloned());
+        self.accounts.failed.insert(account.cloned());
         self.note_failure(account, failure);
-        let is_outage = self.accounts.is_empty() && self.resting.is_subset(&self.failed_accounts);
+        let is_outage = self.accounts.listed.is_empty()
+            && self.accounts.resting.is_subset(&self.accounts.failed);
         self.failure
             .clone()
             .filter(|_| is_outage)
             .map_or(Ok(()), Err)
-    }
-
-    /// Adds to each listed charge the other ids under which our payment rows are known to store it, so that those rows
-    /// are found.
-    pub fn add_known_aliases(&self, page: &mut [ListedCharge]) {
-        if self.scope.capabilities.lists_partial_charge_data() {
-            for ListedCharge { charge, .. } in page.iter_mut() {
-                let resolved = self.state.resolved.get(&charge.provider_ref);
-                let main = resolved
-                    .map(|one| &one.charge)
-                    .filter(|id| !charge.is_known_by_id(id));
-                charge.aliases.extend(main.cloned());
-            }
-        }
-        let renamed = self.state.resolved.iter();
-        for (stored, resolved) in renamed.filter(|(stored, one)| **stored != one.charge) {
-            for ListedCharge { charge, .. } in page.iter_mut() {
-                if charge.is_known_by_id(&resolved.charge) && !charge.is_known_by_id(stored) {
-                    charge.aliases.push(stored.clone());
-                }
-            }
-        }
     }
 
     /// Processes one page of the provider's charges together with their matching payment rows. A charge needs no
@@ -132,7 +103,6 @@ impl ReconciliationRound<'_> {
     pub fn process_charge_page(
         &mut self,
         page: Vec<ListedCharge>,
-        account: Option<&ProviderAccount>,
         purpose: ChargeListingPurpose,
         databases: &[Option<DatabaseRowMatches>],
     ) -> Result<(), ReconciliationFailure> {
@@ -140,10 +110,10 @@ impl ReconciliationRound<'_> {
         self.note_charged_rows_without_id(&page, databases);
         let owners = match_to_purchases(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
-            self.listed_ids.add_charge_ids(&listed.charge);
-            let is_wanted = self.is_wanted(&listed, account);
+            self.shown.ids.add_charge_ids(&listed.charge);
+            let is_wanted = self.is_wanted(&listed);
             let is_accepted = listed.charge.passes(&self.scope.filter, &listed.fields);
-            let mut charge = TrackedCharge::new(listed.charge, account.cloned(), self.now);
+            let mut charge = TrackedCharge::new(listed.charge, listed.account, self.now);
             if purpose == ChargeListingPurpose::Compare {
                 self.note_compared(&charge, &owner);
             }
@@ -155,10 +125,7 @@ impl ReconciliationRound<'_> {
             }
             charge.is_filtered = !is_wanted;
             self.state.evidence.keep_or_remove_charge(&charge, &owner);
-            self.listed_ours += usize::from(matches!(
-                owner,
-                ChargeAttribution::Purchase(_) | ChargeAttribution::SomePaidRow
-            ));
+            self.shown.has_our_charge |= owner.is_ours();
             if is_stored && is_accepted {
                 self.state.filter_check = ChargeFilterValidity::AcceptsSome;
             } else if is_stored && self.state.filter_check == ChargeFilterValidity::NoneSeen {
@@ -212,14 +179,14 @@ impl ReconciliationRound<'_> {
 
     /// Notes that a list has shown a charge as it is now, so that it need not be read by its id.
     fn note_compared(&mut self, charge: &TrackedCharge, owner: &ChargeAttribution<'_>) {
-        self.listed_times.push(charge.made_at());
+        self.shown.charge_times.push(charge.made_at());
         let is_judged = matches!(
             owner,
             ChargeAttribution::Purchase(_) | ChargeAttribution::Nobody
         );
         if is_judged && !charge.is_unpaid() && !self.scope.capabilities.lists_partial_charge_data()
         {
-            self.compared_ids.add_charge_ids(&charge.charge);
+            self.shown.whole_ids.add_charge_ids(&charge.charge);
             for id in charge_id_and_aliases(&charge.charge) {
                 let (id, account) = (id.clone(), charge.account.clone());
                 self.state.changed.remove(&ChargeId { id, account });
@@ -231,7 +198,7 @@ impl ReconciliationRound<'_> {
         let best = owned.best;
         if best.tie == RowMatchStrength::Stored && best.row.was_paid() {
             let row = (owned.purchase.database_index(), best.row.payment.clone());
-            self.matched.insert(row, best.row.created_at);
+            self.shown.matched.insert(row, best.row.created_at);
             if best.row.state == PaymentRowState::Paid {
                 self.state.delays.note(charge.made_at(), best);
             }
@@ -284,7 +251,7 @@ impl ReconciliationRound<'_> {
                 owned.purchase.database_index(),
                 PaymentRow::clone(&owned.best.row),
             );
-            self.paid_with_declined_id.push(row);
+            self.shown.paid_with_declined_id.push(row);
         }
     }
 
@@ -310,16 +277,16 @@ impl ReconciliationRound<'_> {
         self.needs_judging = true;
         let window = listing.window;
         let listed: Vec<_> = (listing.accounts.iter())
-            .filter(|one| !self.failed_accounts.contains(*one))
+            .filter(|one| !self.accounts.failed.contains(*one))
             .collect();
         let periods = self.periods_of_listing(&found);
         if listing.purpose == ChargeListingPurpose::Compare {
             self.since = self.since.min(window.from);
         }
-        let mut rows = std::mem::take(&mut self.paid_with_declined_id);
+        let mut rows = std::mem::take(&mut self.shown.paid_with_declined_id);
         let is_left_out = |row: &PaymentRow| {
-            let is_known =
-                self.failed_accounts.contains(&row.account) || self.resting.contains(&row.account);
+            let is_known = self.accounts.failed.contains(&row.account)
+                || self.accounts.resting.contains(&row.account);
             !listed.contains(&&row.account)
                 && (is_known || listing.reach == ListingReach::OneAccount)
         };
@@ -341,9 +308,11 @@ impl ReconciliationRound<'_> {
         };
         // The remaining ranges are older, and a row is created shortly before its charge.
         let compared = CHARGE_LISTING_OVERLAP.after(window.from);
-        self.matched.retain(|_, created_at| *created_at < compared);
+        self.shown
+            .matched
+            .retain(|_, created_at| *created_at < compared);
         let stale: Vec<TimeWindow> = self.state.periods.with_standing(Standing::Stale).collect();
-        for account in &self.failed_accounts {
+        for account in &self.accounts.failed {
             let covered = &mut self.state.progress_mut(account.as_ref()).covered;
             for changed in stale
                 .iter()
@@ -357,10 +326,10 @@ impl ReconciliationRound<'_> {
                 .progress_mut(account.as_ref())
                 .covered
                 .add(window);
-            self.periods.push((account.clone(), window));
+            self.shown.periods.push((account.clone(), window));
         }
         if listing.reach == ListingReach::AllAccounts {
-            self.listed.add(window);
+            self.shown.times.add(window);
             self.state.covered.add(window);
             for period in periods {
                 self.state.periods.add(period);
@@ -371,7 +340,7 @@ impl ReconciliationRound<'_> {
 
     /// Returns the periods to remember of a listing, or `None` if a database has not responded.
     fn periods_of_listing(&mut self, found: &ListedPeriod) -> Option<Vec<Period>> {
-        let charges = std::mem::take(&mut self.listed_times);
+        let charges = std::mem::take(&mut self.shown.charge_times);
         let paid: Vec<&Vec<PaymentRow>> = found
             .paid
             .iter()
@@ -402,22 +371,12 @@ impl ReconciliationRound<'_> {
 
     pub(super) fn queue_unmatched_rows(&mut self, rows: Vec<(usize, PaymentRow)>) {
         for (database, row) in rows {
-            let is_free = row.money.as_ref().is_some_and(|money| money.minor == 0);
-            let Some(id) = row.provider_ref.filter(|_| !is_free) else {
-                continue;
-            };
-            let is_settled = |class: ChargeStatusClass| {
-                class.has_ever_moved_money()
-                    || class == ChargeStatusClass::Settled
-                    || (row.state == PaymentRowState::Refunded
-                        && class == ChargeStatusClass::Failed)
-            };
-            if !self.matched.contains_key(&(database, row.payment))
-                && !self.cached_charge_state(&id).is_some_and(is_settled)
+            if let Some(id) = self.state.id_to_confirm(&row, self.now).cloned()
+                && !self.shown.matched.contains_key(&(database, row.payment))
                 && !self.state.is_tracked(&id)
             {
                 let account = row.account;
-                self.unmatched.insert(id.clone());
+                self.shown.unmatched.insert(id.clone());
                 self.state.unread.insert(ChargeId { id, account });
             }
         }
@@ -427,12 +386,12 @@ impl ReconciliationRound<'_> {
     /// which charges may still appear. Nothing is recorded while the provider's list lacks a charge that was fetched by
     /// its id.
     pub fn cache_listed_periods(&mut self) {
-        self.check_list_completeness(self.comparison_window());
-        let periods = std::mem::take(&mut self.periods);
+        self.check_list_completeness();
+        let periods = std::mem::take(&mut self.shown.periods);
         if self.state.list_check.first_missing_charge().is_some() {
             return self.state.evidence.forget_listed_time_ranges();
         }
-        if self.listed_ours > 0 {
+        if self.shown.has_our_charge {
             self.state
                 .evidence
                 .record_passed_query_test(ChargeQueryMethod::List, self.now);
@@ -446,31 +405,17 @@ impl ReconciliationRound<'_> {
         self.state.evidence.evict_old_charges(self.now);
     }
 
-    /// Checks that the provider's charge lists in this reconciliation round include the charges that were fetched by
-    /// id.
-    pub(super) fn check_list_completeness(&mut self, window: TimeWindow) {
-        if self.scope.capabilities.lists_by_update_time() && !self.listed_ids.is_empty() {
-            // An update moves a charge out of its period, so only an empty list is suspect.
-            self.state.list_check = ListCompletenessCheck::default();
-        }
+    /// Checks that the lists of this round include the charges that were read by id.
+    fn check_list_completeness(&mut self) {
         // A charge may be missing only because its account was left out.
         let none = CoveredTimeIntervals::default();
-        let has_all_accounts = self.resting.is_empty() && self.failed_accounts.is_empty();
-        let listed = if has_all_accounts {
-            &self.listed
+        let has_all_accounts = self.accounts.resting.is_empty() && self.accounts.failed.is_empty();
+        let times = if has_all_accounts {
+            &self.shown.times
         } else {
             &none
         };
-        (self.state.list_check).check_against_listed_charges(window, listed, &self.listed_ids);
-    }
-
-    pub(super) fn incomplete_list_error(&self) -> Option<ReconciliationFailure> {
-        self.state.list_check.first_missing_charge().map(|id| ReconciliationFailure::Calibration {
-            why: format!(
-                "the provider knows the charge {id} but does not list it, so the list may cover \
-                 another location or account. Check `list_parameters` in [providers.{}]",
-                self.scope.provider
-            ),
-        })
+        let from = self.comparison_window().from;
+        (self.state.list_check).check(self.scope.capabilities, from, times, &self.shown.ids);
     }
 }

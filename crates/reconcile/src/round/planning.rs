@@ -1,4 +1,4 @@
-//! Chooses the next step of a round at a provider that lists its charges by time.
+//! Chooses the periods that a round lists.
 //!
 //! Where the window takes more than two requests, a round lists only the newest minutes, with the new refunds and
 //! disputes. Without a usable list of those, the window is listed again every hour, or less often in a large shop. At most
@@ -9,14 +9,14 @@ use chrono::TimeDelta;
 
 use super::{
     CHARGE_LISTING_OVERLAP, ChargeListingPurpose, ChargePeriodToList, ListingReach,
-    ReconciliationRound, ReconciliationStep, Stage,
+    ReconciliationRound,
 };
 use crate::coverage::merge_touching_windows;
 use crate::periods::{CHARGES_PER_PAGE, Standing};
 use crate::state::RemainingReconciliationWork;
 use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
-use payments::time::{Instant, Seconds};
+use payments::time::Seconds;
 
 /// A window with at most this many pages for each account is listed in every round.
 const MAX_PAGES_TO_ALWAYS_LIST: usize = 2;
@@ -29,105 +29,19 @@ const SECONDS_PER_PAGE: u64 = 2;
 /// How often a period is listed again whose payable attempts were too many to remember.
 const FORGOTTEN_ATTEMPTS_INTERVAL: Seconds = Seconds(86_400);
 
-/// The number of charges that are read by id before they are judged. This limits the memory.
-const MAX_UNJUDGED_READS: usize = 600;
-
-/// More changed charges than this are read only after the lists, which may show most of them.
-const MAX_CHANGES_BEFORE_LISTS: usize = CHARGES_PER_PAGE;
-
 impl ReconciliationRound<'_> {
-    /// Returns the next step, or `None` when the round is complete. The newest charges are handled first.
-    pub fn next_step(&mut self) -> Option<ReconciliationStep> {
-        if self.stage == Stage::Calibration {
-            return Some(ReconciliationStep::Calibrate);
-        }
-        if self.stage == Stage::Sellers {
-            self.stage = Stage::Groups;
-            self.state.connected.fee_failure = None;
-            if !self.state.connected.accounts.is_empty() {
-                return Some(ReconciliationStep::ListSellers);
-            }
-        }
-        if self.stage == Stage::Groups {
-            let from = self.comparison_window().from;
-            let since = self
-                .state
-                .compared_to
-                .map_or(from, |stopped| stopped.min(from));
-            return Some(ReconciliationStep::ReadGroups(since));
-        }
-        if self.stage == Stage::Accounts {
-            self.stage = Stage::Checksums;
-            if self.state.is_account_list_due(self.scope, self.now) {
-                return Some(ReconciliationStep::ListAccounts(None));
-            }
-        }
-        if self.stage == Stage::Checksums {
-            if let Some(run) = self.verifications.pop() {
-                return Some(ReconciliationStep::VerifyRows(run));
-            }
-            self.stage = Stage::Newest;
-        }
-        if self.scope.capabilities.list.is_none() {
-            return self.next_step_without_charge_list();
-        }
-        if self.stage == Stage::Newest {
-            self.stage = Stage::Changes;
-            let newest = self.next_required_listing().map(ReconciliationStep::List);
-            return newest.or(Some(ReconciliationStep::Judge));
-        }
-        if self.unjudged_reads >= MAX_UNJUDGED_READS {
-            return Some(ReconciliationStep::Judge);
-        }
-        if let Some(step) = self.read_step(&self.state.unread) {
-            return Some(step);
-        }
-        let is_reading = self.unjudged_reads > 0;
-        if self.needs_judging && !is_reading {
-            return Some(ReconciliationStep::Judge);
-        }
-        if self.stage == Stage::Changes {
-            if let Some(request) = self.next_change_list() {
-                return Some(ReconciliationStep::ListChanges(request));
-            }
-            self.stage = Stage::OpenRows;
-        }
-        if self.stage == Stage::OpenRows {
-            self.stage = Stage::Older;
-            let since = if self.scope.capabilities.lists_partial_charge_data() {
-                Instant::UNIX_EPOCH
-            } else {
-                self.comparison_window().from
-            };
-            return Some(ReconciliationStep::ReadOpenRows(since));
-        }
-        let required = self.next_required_listing().filter(|_| !self.is_stalled);
-        let reads_changes =
-            required.is_none() || self.state.changed.len() <= MAX_CHANGES_BEFORE_LISTS;
-        let changed = self
-            .read_step(&self.state.changed)
-            .filter(|_| reads_changes);
-        (changed.or_else(|| self.read_step(self.optional.iter().rev())))
-            .or_else(|| self.needs_judging.then_some(ReconciliationStep::Judge))
-            .or_else(|| required.map(ReconciliationStep::List))
-            .or_else(|| {
-                self.next_booked_refunds()
-                    .map(ReconciliationStep::ReadBookedRefunds)
-            })
-            .or_else(|| self.next_step_after_window())
-    }
-
-    /// Returns the next step once the accounts in use are compared.
-    fn next_step_after_window(&self) -> Option<ReconciliationStep> {
-        if self.is_stalled {
+    /// Returns the newest period without which the comparison is incomplete, if listing it can help.
+    pub fn required_period(&self) -> Option<ChargePeriodToList> {
+        if self.is_stalled || self.scope.capabilities.list.is_none() {
             return None;
         }
-        self.next_quiet_step().or_else(|| {
-            let optional = self
-                .next_history_listing()
-                .or_else(|| self.next_due_listing());
-            optional.map(ReconciliationStep::List)
-        })
+        self.next_required_listing()
+    }
+
+    /// Returns a period that is listed if time allows.
+    pub fn optional_period(&self) -> Option<ChargePeriodToList> {
+        self.next_history_listing()
+            .or_else(|| self.next_due_listing())
     }
 
     /// Decides which compared periods this round lists again.
@@ -135,8 +49,8 @@ impl ReconciliationRound<'_> {
         let (window, now) = (self.comparison_window(), self.now);
         let (state, capabilities) = (&mut *self.state, self.scope.capabilities);
         let charges = state.periods.recent_charges(self.scope.back);
-        self.lists_whole_window =
-            charges <= MAX_PAGES_TO_ALWAYS_LIST * CHARGES_PER_PAGE * self.accounts.len().max(1);
+        self.lists_whole_window = charges
+            <= MAX_PAGES_TO_ALWAYS_LIST * CHARGES_PER_PAGE * self.accounts.listed.len().max(1);
         state.periods.mark_later_listings_due(now);
         (state.periods).mark_due(|one| state.list_check.misses_charge_in(one.window));
 
@@ -167,7 +81,9 @@ impl ReconciliationRound<'_> {
     /// Returns the parts of `windows` that this round has not listed, newest first.
     fn unlisted_parts(&self, windows: impl IntoIterator<Item = TimeWindow>) -> Vec<TimeWindow> {
         let merged = merge_touching_windows(windows).into_iter();
-        merged.flat_map(|window| self.listed.gaps(window)).collect()
+        merged
+            .flat_map(|window| self.shown.times.gaps(window))
+            .collect()
     }
 
     /// Returns the periods without which the comparison is incomplete, newest first.
@@ -194,12 +110,19 @@ impl ReconciliationRound<'_> {
     fn for_all_accounts(&self, window: TimeWindow) -> ChargePeriodToList {
         let mut stale = self.state.periods.with_standing(Standing::Stale);
         let is_stale = stale.any(|one| one.from < window.to && window.from < one.to);
-        let resting = (self.resting.difference(&self.failed_accounts)).filter(|_| is_stale);
+        let resting =
+            (self.accounts.resting.difference(&self.accounts.failed)).filter(|_| is_stale);
         ChargePeriodToList {
             window,
             purpose: ChargeListingPurpose::Compare,
             reach: ListingReach::AllAccounts,
-            accounts: self.accounts.iter().chain(resting).cloned().collect(),
+            accounts: self
+                .accounts
+                .listed
+                .iter()
+                .chain(resting)
+                .cloned()
+                .collect(),
         }
     }
 
@@ -207,7 +130,7 @@ impl ReconciliationRound<'_> {
         if let Some(window) = self.required_periods().first() {
             return Some(self.for_all_accounts(*window));
         }
-        self.accounts.iter().find_map(|account| {
+        self.accounts.listed.iter().find_map(|account| {
             let gap = *self
                 .state
                 .account_gaps(account.as_ref(), self.scope, self.now)
@@ -229,7 +152,7 @@ impl ReconciliationRound<'_> {
     fn next_history_listing(&self) -> Option<ChargePeriodToList> {
         let mut gaps = self.state.history_gaps(self.scope, self.now).into_iter();
         let (account, window) =
-            gaps.find(|(account, _)| !self.failed_accounts.contains(account))?;
+            gaps.find(|(account, _)| !self.accounts.failed.contains(account))?;
         Some(for_one_account(
             account,
             window,
@@ -253,7 +176,7 @@ impl ReconciliationRound<'_> {
                     .into_iter()
                     .map(|(_, gap)| gap),
             );
-            let accounts = self.accounts.iter();
+            let accounts = self.accounts.listed.iter();
             windows.extend(accounts.flat_map(|one| state.account_gaps(one.as_ref(), scope, now)));
         }
         RemainingReconciliationWork {
@@ -261,7 +184,7 @@ impl ReconciliationRound<'_> {
                 .iter()
                 .map(|one| one.to - one.from)
                 .sum::<TimeDelta>(),
-            unread_ids: state.unread.len() + state.changed.len() + self.due_rows.len(),
+            unread_ids: state.unread.len() + state.changed.len() + self.queues.rows.len(),
             overdue_accounts: self.due_accounts().len(),
         }
     }

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{ChangeListRequest, ListedCharge, ReconciliationRound, ReconciliationStep};
+use super::{ChangeListPage, ChangeListRequest, ReconciliationRound};
+use crate::ListedCharge;
 use crate::accounts::{account_name, named_account};
 use crate::connected::{AccountListFailure, AccountPage, ConnectedAccount};
 use crate::tracked::{ChargeId, TrackedCharge};
-use payments::evidence::{ChargeOrigin, ObservedCharge};
-use payments::ids::{ProviderAccount, ProviderRef};
+use payments::ids::ProviderAccount;
 use payments::query::TimeWindow;
 use payments::time::Instant;
 
@@ -31,10 +31,10 @@ pub struct AccountTurn {
     pub changes: Vec<ChangeListRequest>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug)]
 pub enum TurnOutcome {
-    /// All of its charges were passed on. The ids are those of the charges that were refunded or disputed.
-    Listed(Vec<ProviderRef>),
+    /// All of its charges were passed on. These are its lists of refunds and disputes.
+    Listed(Vec<ChangeListPage>),
     /// The account has too much for a turn.
     TooLong,
     Failed(String),
@@ -50,6 +50,14 @@ pub(super) struct Turns {
 }
 
 impl ReconciliationRound<'_> {
+    pub fn has_connected_accounts(&self) -> bool {
+        !self.state.connected.accounts.is_empty()
+    }
+
+    pub fn is_account_list_due(&self) -> bool {
+        self.state.is_account_list_due(self.scope, self.now)
+    }
+
     /// Takes the accounts and times of the newest application fees. That has those accounts listed in this round.
     pub fn add_sellers(&mut self, fees: Result<Vec<(ProviderAccount, Instant)>, String>) {
         self.add_to_request_count(1);
@@ -98,12 +106,8 @@ impl ReconciliationRound<'_> {
             .add_account_page(cursor, page, self.scope, self.now);
     }
 
-    /// Returns the next page of the list of accounts, or else the next turns.
-    pub(super) fn next_quiet_step(&self) -> Option<ReconciliationStep> {
-        if let Some(cursor) = self.state.next_account_cursor() {
-            return Some(ReconciliationStep::ListAccounts(Some(cursor)));
-        }
-        if self.turns.have_failed {
+    pub fn next_turns(&self) -> Option<Vec<AccountTurn>> {
+        if self.accounts.turns.have_failed {
             return None;
         }
         let (mut chosen, mut most) = (self.due_accounts(), TURNS_PER_STEP);
@@ -123,12 +127,12 @@ impl ReconciliationRound<'_> {
                 break;
             }
         }
-        (!turns.is_empty()).then_some(ReconciliationStep::TakeTurns(turns))
+        (!turns.is_empty()).then_some(turns)
     }
 
     fn accounts_without_turn(&self) -> impl Iterator<Item = (&String, &ConnectedAccount)> {
         let quiet = self.state.quiet_accounts(self.scope);
-        quiet.filter(|(name, _)| !self.turns.taken.contains(*name))
+        quiet.filter(|(name, _)| !self.accounts.turns.taken.contains(*name))
     }
 
     pub(super) fn due_accounts(&self) -> Vec<(&String, &ConnectedAccount)> {
@@ -166,32 +170,16 @@ impl ReconciliationRound<'_> {
         }
     }
 
-    /// Whether a charge on a connected account is no sale of the platform. The account's share of a destination charge
-    /// never is. A seller's own business is left out where no recent row names the account.
-    pub fn is_outside_platform_sales(
-        &self,
-        charge: &ObservedCharge,
-        account: Option<&ProviderAccount>,
-    ) -> bool {
-        let mut groups = self.state.groups.iter();
-        account.is_some()
-            && match charge.details.origin {
-                ChargeOrigin::Unstated => false,
-                ChargeOrigin::Transfer => true,
-                ChargeOrigin::AccountHolder => {
-                    !groups.any(|group| group.is_recent && group.account.as_ref() == account)
-                }
-            }
+    pub fn is_platform_sale(&self, listed: &ListedCharge) -> bool {
+        listed.is_platform_sale(|| {
+            let mut groups = self.state.groups.iter();
+            groups.any(|group| group.is_recent && group.account == listed.account)
+        })
     }
 
     /// Whether a charge is compared even if no row stores its id.
-    pub(super) fn is_wanted(
-        &self,
-        listed: &ListedCharge,
-        account: Option<&ProviderAccount>,
-    ) -> bool {
-        listed.charge.passes(&self.scope.filter, &listed.fields)
-            && !self.is_outside_platform_sales(&listed.charge, account)
+    pub(super) fn is_wanted(&self, listed: &ListedCharge) -> bool {
+        listed.charge.passes(&self.scope.filter, &listed.fields) && self.is_platform_sale(listed)
     }
 
     pub(super) fn note_sale(&mut self, charge: &TrackedCharge) {
@@ -206,10 +194,10 @@ impl ReconciliationRound<'_> {
     /// Ends the turns of one step, whose charges have been passed to [`Self::process_charge_page`].
     pub fn end_turns(&mut self, turns: Vec<(AccountTurn, TurnOutcome)>) {
         // These charges belong to no period of the accounts in use.
-        self.listed_times.clear();
-        let declined = std::mem::take(&mut self.paid_with_declined_id);
+        self.shown.charge_times.clear();
+        let declined = std::mem::take(&mut self.shown.paid_with_declined_id);
         self.queue_unmatched_rows(declined);
-        self.turns.have_failed =
+        self.accounts.turns.have_failed =
             (turns.iter()).all(|(_, outcome)| matches!(outcome, TurnOutcome::Failed(_)));
         for (turn, outcome) in turns {
             let name = account_name(turn.account.as_ref()).to_owned();
@@ -218,17 +206,18 @@ impl ReconciliationRound<'_> {
                 TurnOutcome::TooLong => self.take_into_use(turn.account),
                 TurnOutcome::Failed(why) => self.note_failed_turn(&name, &why),
             }
-            self.turns.taken.insert(name);
+            self.accounts.turns.taken.insert(name);
         }
     }
 
-    fn note_listed_turn(&mut self, turn: &AccountTurn, changed: Vec<ProviderRef>) {
+    fn note_listed_turn(&mut self, turn: &AccountTurn, changed: Vec<ChangeListPage>) {
         let account = turn.account.as_ref();
         self.since = self.since.min(turn.window.from);
         // Each ticket would otherwise leave its periods behind for thousands of accounts.
         self.state.evidence.forget_account(account);
-        for id in changed {
-            if !self.compared_ids.contains(&id) {
+        self.add_to_request_count(changed.iter().map(|page| page.requests).sum());
+        for id in changed.into_iter().flat_map(|page| page.charges) {
+            if !self.shown.whole_ids.contains(&id) {
                 let account = turn.account.clone();
                 self.state.changed.insert(ChargeId { id, account });
             }
@@ -253,7 +242,7 @@ impl ReconciliationRound<'_> {
             quiet.sold_at = Some(self.now);
         }
         self.hand_over_position(account.as_ref());
-        self.accounts.insert(account);
+        self.accounts.listed.insert(account);
     }
 
     fn note_failed_turn(&mut self, name: &str, why: &str) {
@@ -264,10 +253,5 @@ impl ReconciliationRound<'_> {
         {
             connected.doubt_list();
         }
-    }
-
-    /// Records for a lookup that all charges of a period on one account have been passed on.
-    pub fn note_listed_account(&mut self, account: Option<ProviderAccount>, window: TimeWindow) {
-        self.periods.push((account, window));
     }
 }

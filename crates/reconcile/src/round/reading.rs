@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ListedCharge, ReconciliationRound, ReconciliationStep};
-use crate::ListFailure;
+use super::ReconciliationRound;
 use crate::list_check::charge_id_and_aliases;
 use crate::periods::CHARGES_PER_PAGE;
 use crate::rows::PaymentRow;
@@ -12,18 +11,19 @@ use crate::tracked::{
     ChargeFetchMethod, ChargeId, ChargePresenceAtProvider, Custody, MAX_CHARGE_REFETCH_INTERVAL,
     TrackedCharge,
 };
+use crate::{ListFailure, ListedCharge};
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::ProviderRef;
 use payments::time::{Instant, Seconds, age};
-
-/// The time for which the provider's response to a lookup by stored charge id is cached.
-const CHARGE_ID_LOOKUP_CACHE_TTL: Seconds = Seconds(86_400);
 
 /// The number of charges that are read at the same time.
 const READS_PER_STEP: usize = 8;
 
 /// After this many failed reads, the provider counts as down and the round ends.
 const MAX_FAILED_READS: usize = READS_PER_STEP;
+
+/// More changed charges than this are read only after the lists, which may show most of them.
+const MAX_CHANGES_BEFORE_LISTS: usize = CHARGES_PER_PAGE;
 
 /// The maximum number of known charges that one round reads again.
 const MAX_REFETCHES_PER_ROUND: usize = 50;
@@ -36,29 +36,37 @@ const MAX_OPEN_PAYMENT_FETCHES_PER_ROUND: usize = 8;
 const PAYABLE_ATTEMPT_REFETCH_INTERVAL: Seconds = Seconds(86_400);
 
 impl ReconciliationRound<'_> {
-    /// Returns the step that reads the first charges of a queue, leaving out those that have failed in this round.
-    pub(super) fn read_step<'q>(
-        &self,
-        queue: impl IntoIterator<Item = &'q ChargeId>,
-    ) -> Option<ReconciliationStep> {
+    /// Returns a few charges to read, the most urgent first.
+    pub fn next_charges_to_read(&self) -> Vec<ChargeId> {
+        let unread = self.first_readable(&self.state.unread);
+        if !unread.is_empty() {
+            return unread;
+        }
+        let changed = self.first_readable(&self.state.changed);
+        let awaits_lists =
+            self.state.changed.len() > MAX_CHANGES_BEFORE_LISTS && self.required_period().is_some();
+        if !changed.is_empty() && !awaits_lists {
+            return changed;
+        }
+        self.first_readable(self.queues.optional.iter().rev())
+    }
+
+    /// Returns all charges that have to be read before the judgement is complete.
+    pub fn ids_to_read(&self) -> Vec<ChargeId> {
+        let ids = self.state.unread.difference(&self.queues.unreadable);
+        ids.cloned().collect()
+    }
+
+    /// Returns the first charges of a queue that have not failed in this round.
+    fn first_readable<'q>(&self, queue: impl IntoIterator<Item = &'q ChargeId>) -> Vec<ChargeId> {
         // At such a provider, one reading may answer for several of the queued ids.
         let is_one_by_one = self.scope.capabilities.list.is_none()
             || self.scope.capabilities.lists_partial_charge_data();
         let readable = (queue.into_iter()).filter(|one| {
-            !self.unreadable.contains(one) && !self.failed_accounts.contains(&one.account)
+            !self.queues.unreadable.contains(one) && !self.accounts.failed.contains(&one.account)
         });
-        let ids: Vec<ChargeId> = readable
-            .take(if is_one_by_one { 1 } else { READS_PER_STEP })
-            .cloned()
-            .collect();
-        let rows: Vec<_> = ids
-            .iter()
-            .filter_map(|id| self.row_of_stand_in(id))
-            .collect();
-        if !rows.is_empty() {
-            return Some(ReconciliationStep::AskRows(rows));
-        }
-        (!ids.is_empty()).then_some(ReconciliationStep::Read(ids))
+        let most = if is_one_by_one { 1 } else { READS_PER_STEP };
+        readable.take(most).cloned().collect()
     }
 
     /// Leaves a charge that could not be read to the next round. Fails once the provider seems to be down.
@@ -77,8 +85,8 @@ impl ReconciliationRound<'_> {
         }
         let why = format!("{} cannot be read: {why}", asked.id);
         self.note_failure(asked.account.as_ref(), ListFailure::unavailable(why));
-        self.unreadable.insert(asked);
-        let is_outage = self.unreadable.len() >= MAX_FAILED_READS;
+        self.queues.unreadable.insert(asked);
+        let is_outage = self.queues.unreadable.len() >= MAX_FAILED_READS;
         self.failure
             .clone()
             .filter(|_| is_outage)
@@ -88,8 +96,7 @@ impl ReconciliationRound<'_> {
     pub(super) fn dequeue(&mut self, asked: &ChargeId) {
         self.state.unread.remove(asked);
         self.state.changed.remove(asked);
-        self.optional.retain(|one| one != asked);
-        self.unjudged_reads += 1;
+        self.queues.optional.retain(|one| one != asked);
         self.needs_judging = true;
     }
 
@@ -135,13 +142,21 @@ impl ReconciliationRound<'_> {
     }
 
     pub(super) fn cached_charge_state(&self, id: &ProviderRef) -> Option<ChargeStatusClass> {
-        let resolved = self.state.resolved.get(id)?;
-        (CHARGE_ID_LOOKUP_CACHE_TTL.after(resolved.at) > self.now).then_some(resolved.class)
+        self.state.cached_charge_state(id, self.now)
+    }
+
+    /// Returns the time since which the unfinished rows are wanted. An abridged list does not show the ids that they store.
+    pub fn start_of_open_rows(&self) -> Instant {
+        if self.scope.capabilities.lists_partial_charge_data() {
+            return Instant::UNIX_EPOCH;
+        }
+        self.comparison_window().from
     }
 
     /// Queues the charge ids of a few of the newest unfinished payment rows to be fetched, because a charge list cannot
     /// show that the provider does not know an id. It also queues the tracked charges that were fetched longest ago.
     pub fn queue_open_payment_fetches(&mut self, rows: Vec<PaymentRow>) {
+        self.queues.has_open_rows = true;
         // Only its id can tell about a row that is newer than the end of a list that lags.
         let end = self.comparison_window().to;
         let unlisted = rows
@@ -162,10 +177,11 @@ impl ReconciliationRound<'_> {
             .filter(|one| {
                 self.cached_charge_state(&one.id).is_none() && !self.state.is_tracked(&one.id)
             });
-        self.optional = open.collect();
+        self.queues.optional = open.collect();
         // An abridged list does not show the ids that rows store, so each row has to be read.
         if !self.scope.capabilities.lists_partial_charge_data() {
-            self.optional
+            self.queues
+                .optional
                 .truncate(MAX_OPEN_PAYMENT_FETCHES_PER_ROUND.max(unlisted));
         }
         self.queue_refetches();
@@ -226,7 +242,8 @@ impl ReconciliationRound<'_> {
         }
         single.sort_by_key(|one| one.read_at);
         let single = single.iter().take(MAX_REFETCHES_PER_ROUND);
-        self.optional
+        self.queues
+            .optional
             .extend(single.map(|one| one.id_with_account()));
         self.state
             .periods
@@ -236,8 +253,9 @@ impl ReconciliationRound<'_> {
     /// Notes that a charge that was fetched by `id` must also appear in the provider's charge list, if a paid row
     /// stores that id.
     pub fn expect_paid_rows_charge_in_list(&mut self, id: &ProviderRef, charge: &ObservedCharge) {
-        if self.unmatched.remove(id) {
-            self.note_charge_that_list_must_show(charge);
+        if self.shown.unmatched.remove(id) {
+            self.shown.has_our_charge |= self.shown.ids.contains_charge(charge);
+            (self.state.list_check).add_expected_charge(charge, &self.shown.ids);
         }
     }
 
@@ -253,7 +271,7 @@ impl ReconciliationRound<'_> {
         {
             return self.process_fetched_charge(asked, None);
         }
-        self.optional.retain(|one| *one != asked);
+        self.queues.optional.retain(|one| *one != asked);
         self.state.evidence.postpone_refetch(&asked.id, self.now);
         self.state.untrack(&asked.id, self.now);
         let resolved = CachedChargeIdLookup {
@@ -305,8 +323,8 @@ impl ReconciliationRound<'_> {
             }
         }
         self.state.resolved.insert(asked.id, resolved);
-        self.add_known_aliases(std::slice::from_mut(&mut listed));
-        let is_wanted = self.is_wanted(&listed, asked.account.as_ref());
+        (self.state).add_known_aliases(std::slice::from_mut(&mut listed), self.scope.capabilities);
+        let is_wanted = self.is_wanted(&listed);
         let mut charge = TrackedCharge::new(listed.charge, asked.account, self.now);
         charge.source = ChargeFetchMethod::Id;
         charge.is_filtered = !is_wanted;

@@ -16,7 +16,7 @@ use reconcile::{ProviderChargeCache, ReconciliationFailure, ReconciliationState}
 use crate::account::ProviderAccountContext;
 use crate::account::calibration::calibrate_provider;
 use crate::clock;
-use crate::live::list_charges_for_lookup;
+use crate::lookup::listing::Listing;
 use crate::lookup::mode::{EvidenceFreshness, LookupMode};
 use crate::service_store::ServiceStore;
 
@@ -95,9 +95,8 @@ impl<'a> BatchLookup<'a> {
         if periods.is_empty() || self.list_failure.is_some() {
             return;
         }
-        let listing =
-            list_charges_for_lookup(self.account, &self.state, account, periods, found, budget);
-        match Box::pin(listing).await {
+        let listing = Listing::new(self.account, &self.state, account);
+        match Box::pin(listing.list_periods(periods, found, budget)).await {
             Ok(listed) => self.learn(&listed),
             Err(problem) => self.list_failure = Some(problem),
         }

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use super::{BatchLookup, OwnCharges, Subject};
 use crate::clock;
-use crate::live::list_accounts_for_lookup;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
+use crate::lookup::listing::Listing;
 use crate::lookup::mode::EvidenceFreshness;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
-use reconcile::{AccountTurn, CandidateMatchStrength, ChargeListingOrigin};
+use reconcile::{CandidateMatchStrength, ChargeListingOrigin};
 
 impl OwnCharges<'_> {
     /// A row without an account does not say where its money is. A decline does not show that either, because the
@@ -117,7 +117,7 @@ impl BatchLookup<'_> {
         strays: &[&mut OwnCharges<'_>],
         known: &KnownAccounts,
     ) -> Option<String> {
-        let mut turns = Vec::new();
+        let mut periods = Vec::new();
         for account in &known.accounts {
             let first_gap = (strays.iter())
                 .filter(|found| found.missing_id().is_none())
@@ -125,25 +125,21 @@ impl BatchLookup<'_> {
                 .map(|gap| gap.from)
                 .min();
             // The listing reaches up to now, so that it also serves the next ticket.
-            turns.extend(first_gap.map(|from| AccountTurn {
-                account: Some(account.clone()),
-                window: TimeWindow {
-                    from,
-                    to: self.asked_at,
-                },
-                changes: Vec::new(),
-            }));
+            if let Some(from) = first_gap {
+                let to = self.asked_at;
+                periods.push((Some(account.clone()), TimeWindow { from, to }));
+            }
         }
-        if turns.is_empty() {
+        if periods.is_empty() {
             return None;
         }
         let (elapsed, budget) = (clock::stopwatch(), self.listing_time_limit());
-        let listing = list_accounts_for_lookup(self.account, &self.state, turns, budget);
-        let listed = Box::pin(listing).await;
+        let listing = Listing::new(self.account, &self.state, None);
+        let listed = Box::pin(listing.list_accounts(&periods, budget)).await;
         self.learn(&listed.evidence);
-        for turn in listed.too_long {
+        for (account, window) in listed.too_long {
             let left = budget.saturating_sub(elapsed());
-            self.list_charges_within(left, turn.account, vec![turn.window], &[])
+            self.list_charges_within(left, account, vec![window], &[])
                 .await;
         }
         listed.failure

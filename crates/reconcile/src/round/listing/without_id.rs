@@ -5,8 +5,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::ListedCharge;
 use crate::asked_rows::{PaymentRowToLookUp, RowLookupResponse};
-use crate::round::{ListedCharge, ReconciliationRound};
+use crate::round::ReconciliationRound;
 use crate::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
 use crate::state::CachedChargeIdLookup;
 use crate::tracked::{ChargeId, PurchaseKey, TrackedCharge};
@@ -54,7 +55,14 @@ impl ReconciliationRound<'_> {
         Some(stand_in)
     }
 
-    pub(in crate::round) fn row_of_stand_in(&self, asked: &ChargeId) -> Option<PaymentRowToLookUp> {
+    /// Returns the rows to ask about in place of those ids that only stand for a row's charge.
+    pub fn rows_of_stand_ins(&self, ids: &[ChargeId]) -> Vec<PaymentRowToLookUp> {
+        ids.iter()
+            .filter_map(|id| self.row_of_stand_in(id))
+            .collect()
+    }
+
+    fn row_of_stand_in(&self, asked: &ChargeId) -> Option<PaymentRowToLookUp> {
         if !asked.id.is_stand_in() {
             return None;
         }
@@ -89,7 +97,7 @@ impl ReconciliationRound<'_> {
                 let may_pay = listed.is_some_and(|listed| !listed.charge.is_unpaid());
                 if may_pay && hit.row.is_paid_without_id() && !stored.contains(&hit.charge) {
                     let row = (database, hit.row.payment.clone());
-                    self.matched.insert(row, hit.row.created_at);
+                    self.shown.matched.insert(row, hit.row.created_at);
                 }
             }
         }
@@ -108,7 +116,10 @@ impl ReconciliationRound<'_> {
             let Some(stand_in) = self.stand_in(*database, row) else {
                 continue;
             };
-            if !self.matched.contains_key(&(*database, row.payment.clone()))
+            if !self
+                .shown
+                .matched
+                .contains_key(&(*database, row.payment.clone()))
                 && !unowned_amounts.contains(&stand_in.charge.money.amount)
                 && self.cached_charge_state(stand_in.id()).is_none()
                 && !self.state.tracked.contains_key(stand_in.id())
