@@ -106,7 +106,7 @@ async fn only_with_a_date_does_the_order_of_a_paid_payment_wait_from_its_charge(
     let patient = careful.replace("'5m'", "'3h'");
     let mut shop = Box::pin(Shop::with_tables(&dated, &patient)).await;
     shop.charged("a", "paid", "unpaid").await;
-    assert_eq!(of_steps(&shop.plan_one("a"), "step"), ["nothing"]);
+    assert_eq!(of_steps(&shop.plan_one("a"), "step"), ["wait"]);
 
     // A timestamp in a wrong time zone lies in the future too.
     let mut shop = Box::pin(Shop::finishing_with(&careful)).await;
