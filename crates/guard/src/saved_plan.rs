@@ -50,7 +50,7 @@ pub use webhooks::{UnwantedRetry, WebhookNotes};
 /// The maximum number of steps in one plan.
 pub const MAX_PLAN_STEPS: usize = 10_000;
 
-/// In a plan of up to this many payments, the provider is asked once more before every request and every change.
+/// In a plan of up to this many payments, the provider is asked once more before every change.
 pub const SMALL_PLAN_MAX_STEPS: usize = 10;
 
 /// The number of hexadecimal digits in a plan's id.
@@ -282,15 +282,10 @@ impl SavedPlan {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let mut steps: Vec<SavedPlanStep> = proposals
+        let steps: Vec<SavedPlanStep> = proposals
             .iter()
             .filter_map(|one| one.planned.clone())
             .collect();
-        if steps.len() <= SMALL_PLAN_MAX_STEPS {
-            for step in &mut steps {
-                step.lookup = None;
-            }
-        }
         Self {
             summary: PlanSummary::from_proposals(proposals),
             file_id: None,

@@ -15,7 +15,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::postgres::PgStore;
-use crate::sql::reading::SqlParameter;
+use crate::sql::reading::{ReadOnlyConnection, SqlParameter};
 use call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, call_guarded_function};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
@@ -27,7 +27,6 @@ use monitor::store_error::StoreError;
 use payments::application::FinishCommandOutcome;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{LogId, Operator};
-use pgconnect::DatabaseSession;
 pub(super) use write_session::open_write_session;
 
 impl PgStore {
@@ -76,7 +75,7 @@ impl PgStore {
         )
         .await;
         let begun = intent_id_from_response(self, armed.database_command(), answer);
-        line.close().await;
+        self.give_back(line).await;
         begun.map_err(|outcome| StoreError::CannotAnswer {
             why: match outcome {
                 Outcome::Refused { why }
@@ -112,13 +111,10 @@ impl PgStore {
         };
         let answer = call_guarded_function(self, &mut line, "do_evidence", json!(command)).await;
         let (outcome, state) = interpret_guarded_call_response(self, &command, answer);
-        match state {
-            // The connection is unusable, and the call that was sent on it must not be cancelled.
-            AuditIntentState::InDoubt => return outcome,
-            AuditIntentState::Open => close_intent_as_not_done(self, &mut line, &command).await,
-            AuditIntentState::Ended => {}
+        if state == AuditIntentState::Open {
+            close_intent_as_not_done(self, &mut line, &command).await;
         }
-        line.close().await;
+        self.give_back(line).await;
         outcome
     }
 
@@ -134,7 +130,7 @@ impl PgStore {
         let mut line = open_write_session(self).await?;
         let arguments = json!({ "intent": intent, "reason": "checked afterwards: the change did not reach the database" });
         let closed = call_guarded_function(self, &mut line, "do_close", arguments).await;
-        line.close().await;
+        self.give_back(line).await;
         closed?;
         read_logged_action_outcome(self, intent).await
     }
@@ -173,7 +169,7 @@ impl PgStore {
             arguments: command.database_command(),
         };
         let answer = call_guarded_function(self, &mut line, "do_command", json!(report)).await;
-        line.close().await;
+        self.give_back(line).await;
         let GuardedCallResponse { word, why, .. } = answer?;
         if word == GuardedCallOutcome::Done {
             Ok(())
@@ -213,7 +209,7 @@ impl PgStore {
     async fn log_event(&self, function: &str, arguments: Value) -> Result<(), StoreError> {
         let mut line = open_write_session(self).await?;
         let answer = call_guarded_function(self, &mut line, function, arguments).await;
-        line.close().await;
+        self.give_back(line).await;
         match answer? {
             GuardedCallResponse {
                 word: GuardedCallOutcome::Done,
@@ -354,7 +350,7 @@ fn interpret_guarded_call_response(
 /// later.
 async fn close_intent_as_not_done(
     store: &PgStore,
-    line: &mut DatabaseSession,
+    line: &mut ReadOnlyConnection,
     command: &CommandWithAuditIntent<'_>,
 ) {
     let (intent, who) = (command.intent, &command.arguments.operator);

@@ -127,8 +127,6 @@ impl QueryTransaction<'_> {
 const SERVER_INFO_SQL: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
     pg_catalog.current_database()::text AS database, session_user::text AS role, \
     pg_catalog.pg_is_in_recovery() AS standby, \
-    pg_catalog.current_setting('default_transaction_isolation') = 'read committed' \
-        AND pg_catalog.current_setting('default_transaction_read_only') = 'off' AS has_usual_transactions, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
 
 /// Reads the source of the function that records the mapping for which schema `unstuck` was installed.
@@ -155,11 +153,10 @@ struct PostgresServerInfo {
     database: String,
     role: String,
     standby: bool,
-    has_usual_transactions: bool,
     citus: bool,
 }
 
-rows! { PostgresServerInfo { version, database, role, standby, has_usual_transactions, citus } }
+rows! { PostgresServerInfo { version, database, role, standby, citus } }
 
 /// Returns the queries with which every inspection of the database begins.
 pub(crate) fn initial_inspection_queries() -> PrefetchRequests {
@@ -370,11 +367,6 @@ impl DatabaseInspection {
             requests.extend(calls.map(|call| reading::StatementRequest::validate_only(&call)));
         }
         PrefetchRequests::new(requests, TransactionAfterPrefetch::Commit)
-    }
-
-    /// Whether transactions in this database are READ COMMITTED and READ WRITE by default.
-    pub(crate) fn has_default_transaction_mode(&self) -> bool {
-        self.server.has_usual_transactions
     }
 
     pub(crate) fn was_standby(&self) -> bool {

@@ -41,7 +41,6 @@ pub mod operations;
 pub mod watch;
 
 pub use act::shared::MAX_SHARED_RESUMES;
-pub use act::write_session::WriteSessionKeeper;
 pub use audit::history::MAX_ACTIONS_PER_REPORT;
 pub use operations::case::MAX_CASE_ROWS_PER_SOURCE;
 pub use operations::record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};

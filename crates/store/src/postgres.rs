@@ -1,13 +1,13 @@
 //! The PostgreSQL store: its connections and the state that they share.
 //!
-//! Polls, interactive reads and background work each have their own connection, and so do guarded
-//! calls. None waits for another while the server has free connections.
+//! Polls, interactive reads and background work each have their own connection. A guarded call borrows that of the
+//! interactive reads. None waits for another while the server has free connections.
 
 mod scanning;
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
@@ -32,7 +32,6 @@ use monitor::checking::FirstRead;
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
 use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
-use pgconnect::DatabaseSession;
 
 /// The PostgreSQL store, through which all queries run. It connects on first use, and again after it loses the server.
 pub struct PgStore {
@@ -40,7 +39,6 @@ pub struct PgStore {
     pub(super) shared_state: std::sync::Mutex<SharedPollingState>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<InterruptedGuardedCall>>,
     pub(super) background_connection: Mutex<Option<ReadOnlyConnection>>,
-    pub(super) idle_write_session: std::sync::Mutex<Weak<IdleSession>>,
     /// Signals each change or acknowledgement that was sent from here, and each change by others that was reported.
     pub(super) writes: watch::Sender<()>,
     pub(super) scan_results: watch::Sender<()>,
@@ -62,9 +60,6 @@ pub(crate) struct InterruptedGuardedCall {
     pub plan: PlanHash,
     pub due: Instant,
 }
-
-/// A connection between two uses, with the time of the last one.
-pub(crate) type IdleSession = std::sync::Mutex<Option<(Instant, DatabaseSession)>>;
 
 #[derive(Clone, Copy)]
 enum InspectionPurpose {
@@ -107,7 +102,6 @@ impl PgStore {
             shared_state: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
             background_connection: Mutex::default(),
-            idle_write_session: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
             scan_results: watch::Sender::default(),
             has_read_record: AtomicBool::default(),
@@ -203,15 +197,13 @@ impl PgStore {
                 look,
             )
             .await;
-        // A command goes on to read at once, so it keeps the connection.
-        if self.options.lifetime == StoreClientKind::Command
-            && let Ok(mut interactive_connection) = self.interactive_connection.try_lock()
-            && interactive_connection.is_none()
-        {
-            *interactive_connection = line.take();
-        }
-        if let Some(line) = line {
-            line.close().await;
+        match line {
+            // A command goes on to read at once, so it keeps the connection.
+            Some(line) if self.options.lifetime == StoreClientKind::Command => {
+                self.give_back(line).await;
+            }
+            Some(line) => line.close().await,
+            None => {}
         }
         Ok(self.cache_database_inspection(bound?))
     }
@@ -266,7 +258,18 @@ impl PgStore {
         Box::pin(self.inspect_for(purpose, quick)).await
     }
 
-    async fn take_idle_interactive_connection(&self) -> Option<ReadOnlyConnection> {
+    /// Makes a connection that of the interactive reads, unless they have one. One that is lost is only dropped.
+    pub(crate) async fn give_back(&self, line: ReadOnlyConnection) {
+        if line.ensure_not_lost().is_err() {
+            return;
+        }
+        match self.interactive_connection.try_lock() {
+            Ok(mut kept) if kept.is_none() => *kept = Some(line),
+            Ok(_) | Err(_) => line.close().await,
+        }
+    }
+
+    pub(crate) async fn take_idle_interactive_connection(&self) -> Option<ReadOnlyConnection> {
         let mut line = self.interactive_connection.try_lock().ok()?.take()?;
         line.is_alive().await.then_some(line)
     }

@@ -464,12 +464,10 @@ impl Rounds {
 /// A moment without which an await was not wrapped, if one is missing.
 fn missing(action: Action, points: &[Point]) -> Option<String> {
     let function = action.function();
-    let sent = ["connect", "do_intent", function, "get_environment.sql"]
+    let sent = ["do_intent", function, "get_environment.sql"]
         .into_iter()
         .chain((action == Action::LookUp).then_some("GET head"));
-    let sent = sent.flat_map(|name| ["before", "under-way", "after"].map(|moment| (moment, name)));
-    let output = ["before", "after"].map(|moment| (moment, "close"));
-    sent.chain(output)
+    sent.flat_map(|name| ["before", "under-way", "after"].map(|moment| (moment, name)))
         .find(|(moment, name)| {
             !points
                 .iter()

@@ -38,7 +38,7 @@ const OWN_READS: &[&str] = &[
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
     "SELECT t.spent, pg_catalog.set_config('statement_timeout', greatest(1, least($1, $2 - t.spent / 1000))::text, true) FROM (SELECT (extract(epoch FROM pg_catalog.clock_timestamp() - pg_catalog.statement_timestamp()) * 1000000)::bigint AS spent) t",
-    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('default_transaction_isolation') = 'read committed' AND pg_catalog.current_setting('default_transaction_read_only') = 'off' AS has_usual_transactions, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
+    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
     "SELECT c.relname::text AS name FROM pg_catalog.pg_class c WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)",
 ];
 
@@ -269,9 +269,9 @@ static QUOTED: LazyLock<Regex> = LazyLock::new(|| {
 /// What stands between the statements of one message.
 pub const SEPARATOR: &str = "\n;\n";
 
-/// Text in hexadecimal, which is how a message of several statements carries it.
+/// Text in hexadecimal, and quoted JSON, which is how a message of several statements carries them.
 static TEXT: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"pg_catalog\.convert_from\(pg_catalog\.decode\('[0-9a-f]*', 'hex'\), 'UTF8'\)")
+    Regex::new(r"pg_catalog\.convert_from\(pg_catalog\.decode\('[0-9a-f]*', 'hex'\), 'UTF8'\)|\bE'(?:[^'\\]|''|\\\\)*'")
         .expect("a pattern")
 });
 
@@ -279,11 +279,17 @@ static PREPARE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"^PREPARE unstuck_[0-9]+(?: \([a-z\[\], ]+\))? AS ").expect("a pattern")
 });
 
-/// Runs or drops a prepared statement. Its arguments can only be text, numbers, times and arrays.
+static DEALLOCATE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"^DEALLOCATE unstuck_[0-9]+$").expect("a pattern"));
+
+/// Runs a prepared statement. Its arguments can only be text, numbers, times and arrays.
 static EXECUTE: LazyLock<Regex> = LazyLock::new(|| {
     let value =
         r"(?:\$1(?:::jsonb)?|NULL|'[-+:. 0-9]+(?: BC)?'|ARRAY\[(?:\$1(?:, )?)*\]::text\[\])";
-    Regex::new(&format!(r"^(?:DEALLOCATE unstuck_[0-9]+|(?:EXPLAIN )?EXECUTE unstuck_[0-9]+(?: \({value}(?:, {value})*\))?)$")).expect("a pattern")
+    Regex::new(&format!(
+        r"^(?:EXPLAIN )?EXECUTE unstuck_[0-9]+(?: \({value}(?:, {value})*\))?$"
+    ))
+    .expect("a pattern")
 });
 
 /// Replaces each text value by `$1`, so that a statement reads the same in a batch as alone.
@@ -303,6 +309,9 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
     // Every connection prepares the same long queries, each time under other names.
     static KNOWN: Mutex<BTreeMap<String, Shape>> = Mutex::new(BTreeMap::new());
 
+    if DEALLOCATE.is_match(statement) {
+        return Ok(Shape::Anywhere);
+    }
     if EXECUTE.is_match(statement) {
         return Ok(Shape::Read);
     }

@@ -9,12 +9,11 @@ use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
 use crate::lookup::ask_provider::load_state_and_calibrate;
-use crate::lookup::mode::{LookupMode, LookupPurpose};
+use crate::lookup::mode::LookupMode;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
 use crate::service_store::ServiceStore;
 use futures_util::future::join;
 use guard::action::RequestedAction;
-use guard::log::Outcome;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{BulkTaskProgress, PlanOrigin, PlanStepResult, PlanStepStatus};
@@ -320,13 +319,6 @@ impl OperatorSession {
         storage: LookupStorage,
         mode: LookupMode<'_>,
     ) -> Vec<RecordLookupResult> {
-        // One record has a way of its own, which is only as fresh as its storage demands, and may be refused.
-        if let [only] = records.as_slice()
-            && mode.freshness == storage.lookup_mode().freshness
-            && mode.purpose != LookupPurpose::Report
-        {
-            return vec![Box::pin(self.look_up_single_record(only, storage)).await];
-        }
         let mut looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
@@ -413,25 +405,11 @@ impl OperatorSession {
         }
     }
 
-    /// Looks up one payment at its provider. The audit log gets an intent entry and an outcome entry for it, whereas
-    /// each lookup of a bulk operation gets only one entry.
-    pub(crate) async fn look_up_single_record(
-        &self,
-        record: &RecordWithHistory,
-        storage: LookupStorage,
-    ) -> Result<(RecordWithHistory, Evidence), RecordProcessingError> {
-        let armed = self.authorise_lookup(record)?;
-        let result = self.execute_lookup(armed, storage).await;
-        if let Outcome::Refused { why } | Outcome::Conflict { why } | Outcome::Unknown { why, .. } =
-            result.outcome
-        {
-            return Err(RecordProcessingError::LookUp(why));
-        }
-        let evidence = result
-            .evidence
-            .ok_or_else(|| RecordProcessingError::LookUp("It returned no result.".to_owned()))?;
-        let after = self.read_record(&record.detail.record.id).await?;
-        let evidence = find_stored_lookup(&after, &evidence).unwrap_or(evidence);
-        Ok((after, evidence))
+    /// Looks one payment up afresh, and stores the result.
+    pub(crate) async fn look_up_and_store(&self, record: RecordWithHistory) -> RecordLookupResult {
+        let missing = RecordProcessingError::not_found(&record.detail.record.id);
+        let asking =
+            self.look_up_at_providers(vec![record], LookupStorage::Database, LookupMode::FRESH);
+        Box::pin(asking).await.pop().unwrap_or(Err(missing))
     }
 }

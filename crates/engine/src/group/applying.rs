@@ -15,7 +15,7 @@ mod writing;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::{join, maybe_done};
+use futures_util::future::maybe_done;
 use guard::plan::{planned_external_command, planned_resend};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
@@ -27,7 +27,7 @@ use payments::ids::{PlanHash, RecordId};
 use payments::next_step::NextStep;
 use payments::record::Record;
 use store::audit::contradictions::ContradictedChange;
-use store::{MAX_SHARED_RESUMES, RecordUse, WriteSessionKeeper};
+use store::{MAX_SHARED_RESUMES, RecordUse};
 
 use super::canary::blocking_reason_from_earlier_runs;
 use super::{BATCH_SIZE, lookup_mode_for_steps};
@@ -85,7 +85,6 @@ pub struct ApplyPlanJob<'a> {
     /// It is told how many payments of the current batch have been sent.
     on_sent: Box<dyn Fn(usize) + Send + Sync + 'a>,
     ahead: BatchesAhead<'a>,
-    write_session: Option<WriteSessionKeeper>,
     trial: Trial,
     wait_for_handler: Duration,
     /// Whether the rest of the batch has to be looked up again, because a slow handler or a retry has let its lookups grow old.
@@ -159,7 +158,6 @@ impl<'a> ApplyPlanJob<'a> {
             halted: None,
             on_sent: Box::new(drop),
             ahead: BatchesAhead::default(),
-            write_session: None,
             trial: Trial::Untried,
             wait_for_handler: WAIT_FOR_HANDLER,
             is_postponed: false,
@@ -213,11 +211,6 @@ impl<'a> ApplyPlanJob<'a> {
             for slot in &mut slots {
                 Box::pin(self.count_earlier_retry(slot)).await;
             }
-        }
-        if rest.is_empty()
-            && let Some(keeper) = self.write_session.take()
-        {
-            keeper.close().await;
         }
         // What became of an earlier run's step does not stop this one, which has a canary of its own.
         let mut new = slots
@@ -380,20 +373,8 @@ impl<'a> ApplyPlanJob<'a> {
             // The approver's lookup and the run's own will be fresh.
             mode.freshness = EvidenceFreshness::Saved;
         }
-        if records.len() < FIRST_BATCH_SIZE {
-            let asking = session.look_up_at_providers(records, LookupStorage::Database, mode);
-            let answers = ahead.during(Box::pin(asking)).await;
-            let writing = self.plan_again_and_write(due, answers);
-            return ahead.during(Box::pin(writing)).await;
-        }
         let asking = Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, mode));
-        let mut answers = if self.write_session.is_some() {
-            ahead.during(asking).await
-        } else {
-            self.write_session = Some(session.store.keep_write_session());
-            let (answers, ()) = join(asking, session.store.open_write_session_ahead()).await;
-            answers
-        };
+        let mut answers = ahead.during(asking).await;
         // Reading ahead needs the saved charges, the calibration and the choice of a reading, which the first lookup brings.
         let later = if only_asks {
             Vec::new()
@@ -427,7 +408,6 @@ impl<'a> ApplyPlanJob<'a> {
             }
         }
         if !asking.is_empty() {
-            (self.write_session).get_or_insert_with(|| session.store.keep_write_session());
             session
                 .store_lookups_in_batches(&mut answers, Reread::WithNewIds)
                 .await;

@@ -9,7 +9,6 @@ use guard::saved_plan::{
 };
 use payments::ids::RecordId;
 use payments::resume::ResumeKind;
-use store::WriteSessionKeeper;
 
 use super::{BATCH_SIZE, LookupJob, lookup_mode_for_steps};
 use crate::act::executor::LookupStorage;
@@ -23,7 +22,6 @@ pub struct BulkApprovalJob<'a> {
     lookups: LookupJob<'a>,
     /// The lookups of the next batch, which were made while the last one was written.
     ahead: Option<Vec<RecordLookupResult>>,
-    write_session: Option<WriteSessionKeeper>,
 }
 
 /// An approval request of the current batch and its result so far.
@@ -39,11 +37,6 @@ impl<'a> BulkApprovalJob<'a> {
         if mode.is_for_large_plan() && requests.iter().all(only_marks_as_paid) {
             mode.purpose = LookupPurpose::BeforeRun;
         }
-        // The lookups of a group are stored with its decisions, so that the next batch can be looked up meanwhile.
-        let storage = match requests {
-            [_] => LookupStorage::Database,
-            _ => LookupStorage::Memory,
-        };
         let mut ids = Vec::new();
         for request in requests
             .iter()
@@ -58,7 +51,8 @@ impl<'a> BulkApprovalJob<'a> {
             }
             ids.push(request.id.clone());
         }
-        let mut lookups = LookupJob::new(session, storage, mode);
+        // The lookups are stored with the decisions, so that the next batch can be looked up meanwhile.
+        let mut lookups = LookupJob::new(session, LookupStorage::Memory, mode);
         lookups.queue(ids);
         Self {
             session,
@@ -66,7 +60,6 @@ impl<'a> BulkApprovalJob<'a> {
             rest: requests,
             lookups,
             ahead: None,
-            write_session: (requests.len() > 1).then(|| session.store.keep_write_session()),
         }
     }
 
@@ -112,17 +105,14 @@ impl<'a> BulkApprovalJob<'a> {
                 Some(answers) => answers,
                 None => Box::pin(self.look_up(requests)).await,
             };
-            let is_stored = self.lookups.storage == LookupStorage::Database;
-            let reread = if self.lookups.mode.purpose == LookupPurpose::BeforeRun {
+            let reread = if requests.iter().all(only_marks_as_paid) {
                 Reread::WithNewIds
             } else {
                 Reread::All
             };
             let approving = async {
                 let mut answers = answers;
-                if !is_stored {
-                    session.store_lookups_in_batches(&mut answers, reread).await;
-                }
+                session.store_lookups_in_batches(&mut answers, reread).await;
                 let records = answers.into_iter().map(|answer| Ok(answer?.0));
                 decide_requests(session, ruling, waiting, records.collect()).await;
             };
@@ -133,11 +123,6 @@ impl<'a> BulkApprovalJob<'a> {
             let ids: Vec<RecordId> = waiting.iter().map(|slot| slot.0.id.clone()).collect();
             let records = session.read_records(&ids).await;
             Box::pin(decide_requests(session, ruling, waiting, records)).await;
-        }
-        if self.rest.is_empty()
-            && let Some(keeper) = self.write_session.take()
-        {
-            keeper.close().await;
         }
         let report = |(request, result): ApprovalRequestWithResult<'_>| PlanStepReport {
             id: request.id.clone(),

@@ -1,22 +1,19 @@
-//! Sends one guarded call, and decides from its failure whether it may have reached the database.
+//! Sends guarded calls, and decides from a failure whether a call may have reached the database.
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use serde_json::value::{RawValue, to_raw_value};
 use sqlx::postgres::PgRow;
-use sqlx::types::Json;
-use sqlx::{Executor, PgConnection};
 
 use crate::postgres::PgStore;
 use crate::rows::ResultRowReader;
-use crate::sql::batch::{StatementBatch, StatementBatchResponse, sql_text_literal};
+use crate::sql::batch::{StatementBatch, StatementBatchResponse, sql_json_literal};
 use crate::sql::error::{convert_sqlx_error, is_connection_lost, sqlstate};
-use crate::trusted_statement_sql;
-use failpoint::step;
+use crate::sql::reading::ReadOnlyConnection;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::ids::LogId;
-use pgconnect::{ConnectionPoolingMode, DatabaseSession};
 
 /// Begins the transaction of a guarded call. The guarded functions take their locks and then read again, which only
 /// READ COMMITTED allows.
@@ -28,7 +25,7 @@ const WATCH_CLIENT_SQL: &str = "SELECT pg_catalog.set_config('client_connection_
     WHERE pg_catalog.version() LIKE '%linux%' AND pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL";
 
 /// A batch of calls may take this many times as long as one call.
-const BATCH_TIMEOUT_FACTOR: u32 = 4;
+pub(super) const BATCH_TIMEOUT_FACTOR: u32 = 4;
 
 /// The functions that only append to schema `unstuck`, and lock none of the service's rows.
 const APPENDING_FUNCTIONS: [&str; 2] = ["do_intent", "do_evidence"];
@@ -42,13 +39,6 @@ pub(crate) enum GuardedCallOutcome {
     Done,
     Refused,
     Conflict,
-}
-
-/// Whether a guarded database call is wrapped in an explicit BEGIN and COMMIT, which costs two more round trips.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum CallTransactionMode {
-    Implicit,
-    Explicit,
 }
 
 #[derive(Debug, Deserialize)]
@@ -84,35 +74,25 @@ impl From<GuardedCallError> for StoreError {
 
 pub(crate) async fn call_guarded_function(
     store: &PgStore,
-    line: &mut DatabaseSession,
+    line: &mut ReadOnlyConnection,
     function: &str,
     arguments: impl Serialize,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
-    let arguments =
-        to_raw_value(&arguments).map_err(|why| GuardedCallError::Nothing(format!("{why}.")))?;
-    call_with_json(store, line, function, Json(arguments)).await
+    send_one_call(store, line, (function, arguments), store.options.act_within).await
 }
 
-async fn call_with_json(
+pub(super) async fn send_one_call(
     store: &PgStore,
-    line: &mut DatabaseSession,
-    function: &str,
-    arguments: Json<Box<RawValue>>,
+    line: &mut ReadOnlyConnection,
+    (function, arguments): (&str, impl Serialize),
+    time: Duration,
 ) -> Result<GuardedCallResponse, GuardedCallError> {
-    let checked = guarded_call_statement(store, function).await?;
-    let has_usual_defaults = store
-        .cached_database_inspection()
-        .is_some_and(|(_, bound)| bound.has_default_transaction_mode());
-    let transaction = if line.pooling == ConnectionPoolingMode::Session && has_usual_defaults {
-        CallTransactionMode::Implicit
-    } else {
-        CallTransactionMode::Explicit
-    };
-    let sending = send_single_call(&mut line.connection, &checked, arguments, transaction);
-    let rows = tokio::time::timeout(store.options.act_within, sending)
-        .await
-        .map_err(|_| call_timeout_error(function))??;
-    parse_call_response(function, &rows)
+    let calls = [(function.to_owned(), arguments)];
+    let mut answers = send_call_batch(store, line, &calls, 1, time).await;
+    answers.pop().unwrap_or_else(|| {
+        let why = "The database sent no response.";
+        Err(GuardedCallError::Lost(why.to_owned()))
+    })
 }
 
 async fn guarded_call_statement(
@@ -153,16 +133,18 @@ fn parse_call_response(
 /// in its session, so it also works behind a transaction pooler.
 pub(crate) async fn call_guarded_functions(
     store: &PgStore,
-    line: &mut DatabaseSession,
+    line: &mut ReadOnlyConnection,
     calls: Vec<(String, Value)>,
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
-    // A single call has no message to share, so it is sent with a bound parameter.
-    if let [(function, arguments)] = calls.as_slice() {
-        return vec![call_guarded_function(store, line, function, arguments).await];
-    }
+    let time = match calls.len() {
+        1 => store.options.act_within,
+        _ => store.options.act_within * BATCH_TIMEOUT_FACTOR,
+    };
     let mut answers = Vec::with_capacity(calls.len());
-    if (calls.iter()).all(|(function, _)| APPENDING_FUNCTIONS.contains(&function.as_str())) {
-        answers = send_call_batch(store, line, &calls, APPENDS_PER_TRANSACTION).await;
+    if calls.len() > 1
+        && (calls.iter()).all(|(function, _)| APPENDING_FUNCTIONS.contains(&function.as_str()))
+    {
+        answers = send_call_batch(store, line, &calls, APPENDS_PER_TRANSACTION, time).await;
         // An error has undone its whole transaction, whose calls are now sent apart.
         answers.pop_if(|last| {
             matches!(
@@ -173,7 +155,7 @@ pub(crate) async fn call_guarded_functions(
     }
     // The server stops at the first error of a message, so the calls after it are sent again.
     while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
-        let some = send_call_batch(store, line, rest, 1).await;
+        let some = send_call_batch(store, line, rest, 1, time).await;
         let goes_on = matches!(
             some.last(),
             Some(Err(
@@ -194,11 +176,12 @@ pub(crate) async fn call_guarded_functions(
     answers
 }
 
-pub(super) async fn send_call_batch(
+async fn send_call_batch(
     store: &PgStore,
-    line: &mut DatabaseSession,
-    calls: &[(String, Value)],
+    line: &mut ReadOnlyConnection,
+    calls: &[(String, impl Serialize)],
     per_transaction: usize,
+    time: Duration,
 ) -> Vec<Result<GuardedCallResponse, GuardedCallError>> {
     let for_all = |failed: &GuardedCallError| {
         calls
@@ -206,6 +189,9 @@ pub(super) async fn send_call_batch(
             .map(|_| Err(failed.clone()))
             .collect::<Vec<_>>()
     };
+    if let Err(lost) = line.ensure_not_lost() {
+        return for_all(&GuardedCallError::Nothing(format!("{lost}.")));
+    }
     let mut batch = StatementBatch::default();
     for together in calls.chunks(per_transaction) {
         batch.push(BEGIN_READ_WRITE_SQL);
@@ -215,15 +201,16 @@ pub(super) async fn send_call_batch(
                 Ok(checked) => checked,
                 Err(failed) => return for_all(&failed),
             };
-            let literal = sql_text_literal(&arguments.to_string());
-            batch.push(&checked.sql().replace("$1", &literal));
+            match sql_json_literal(arguments) {
+                Ok(literal) => batch.push(&checked.sql().replace("$1", &literal)),
+                Err(why) => return for_all(&GuardedCallError::Nothing(format!("{why}."))),
+            }
         }
         batch.push("COMMIT");
     }
     let about = calls.first().map_or("", |(function, _)| function);
-    let sending = batch.send(&mut line.connection, "call", about);
-    let Ok(StatementBatchResponse { results, error }) =
-        tokio::time::timeout(store.options.act_within * BATCH_TIMEOUT_FACTOR, sending).await
+    let sending = line.send_calls(&batch, about);
+    let Ok(StatementBatchResponse { results, error }) = tokio::time::timeout(time, sending).await
     else {
         return for_all(&call_timeout_error(about));
     };
@@ -245,69 +232,9 @@ pub(super) async fn send_call_batch(
         Some(lost @ GuardedCallError::Lost(_)) => {
             answers.resize_with(calls.len(), || Err(lost.clone()));
         }
-        Some(failed) => {
-            answers.push(Err(failed));
-            // If this fails, so does the next call on this connection.
-            let _ = step("end", about, line.connection.execute("ROLLBACK")).await;
-        }
+        Some(failed) => answers.push(Err(failed)),
     }
     answers
-}
-
-async fn send_single_call(
-    connection: &mut PgConnection,
-    checked: &Checked,
-    arguments: Json<Box<RawValue>>,
-    transaction: CallTransactionMode,
-) -> Result<Vec<PgRow>, GuardedCallError> {
-    let not_sent =
-        |error| GuardedCallError::Nothing(call_error_message(&error, checked.source_file_name()));
-    let sent = |error| classify_call_error(&error, checked.source_file_name());
-    match transaction {
-        // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
-        // implicit transaction; reading to the end of it means its commit was confirmed.
-        CallTransactionMode::Implicit => {
-            let preparing = step(
-                "prepare",
-                checked.source_file_name(),
-                connection.prepare(trusted_statement_sql(checked)),
-            );
-            preparing.await.map_err(not_sent)?;
-            let query = sqlx::query(trusted_statement_sql(checked)).bind(arguments);
-            step(
-                "call",
-                checked.source_file_name(),
-                query.fetch_all(connection),
-            )
-            .await
-            .map_err(sent)
-        }
-        // A pooler may change the server between two messages, unless a transaction holds it. The
-        // database may also have another default isolation.
-        CallTransactionMode::Explicit => {
-            step(
-                "begin",
-                checked.source_file_name(),
-                connection.execute(BEGIN_READ_WRITE_SQL),
-            )
-            .await
-            .map_err(not_sent)?;
-            let query = sqlx::query(trusted_statement_sql(checked))
-                .persistent(false)
-                .bind(arguments);
-            let rows = step(
-                "call",
-                checked.source_file_name(),
-                query.fetch_all(&mut *connection),
-            )
-            .await;
-            let end = if rows.is_ok() { "COMMIT" } else { "ROLLBACK" };
-            let ended = step("end", checked.source_file_name(), connection.execute(end)).await;
-            let rows = rows.map_err(sent)?;
-            ended.map_err(sent)?;
-            Ok(rows)
-        }
-    }
 }
 
 fn classify_call_error(error: &sqlx::Error, function: &str) -> GuardedCallError {

@@ -77,11 +77,7 @@ impl PgStore {
             ("do_evidence".to_owned(), json!(look_up))
         });
         let answers = call_guarded_functions(self, &mut line, calls.collect()).await;
-        if answers.iter().all(Result::is_ok) {
-            self.release_write_session(line).await;
-        } else {
-            line.close().await;
-        }
+        self.give_back(line).await;
         let result = |answer| match answer {
             Ok(GuardedCallResponse {
                 word: GuardedCallOutcome::Done,
@@ -116,7 +112,7 @@ impl PgStore {
             )
         });
         let answers = call_guarded_functions(self, &mut line, calls.collect()).await;
-        line.close().await;
+        self.give_back(line).await;
         answers
             .into_iter()
             .try_for_each(|answer| Ok(answer.map(drop)?))
@@ -177,7 +173,6 @@ impl PgStore {
         } else {
             call_guarded_functions(self, &mut line, changes).await
         };
-        let is_healthy = begun.iter().all(Result::is_ok) && answers.iter().all(Result::is_ok);
         let mut answers = answers.into_iter();
         let mut outcomes = Vec::with_capacity(begun.len());
         let mut open = Vec::new();
@@ -198,18 +193,14 @@ impl PgStore {
                 Err(outcome) => outcome,
             });
         }
-        if is_lost {
-            for follows in &open {
+        for follows in &open {
+            if is_lost {
                 self.record_interrupted_call(follows.arguments);
-            }
-        } else if is_healthy && open.is_empty() {
-            self.release_write_session(line).await;
-        } else {
-            for follows in &open {
+            } else {
                 close_intent_as_not_done(self, &mut line, follows).await;
             }
-            line.close().await;
         }
+        self.give_back(line).await;
         self.notify_watchers_of_write();
         outcomes
     }

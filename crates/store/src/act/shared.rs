@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 
 use mapping::readiness::writes::table_uses;
 use monitor::store_error::StoreError;
-use pgconnect::DatabaseSession;
 use serde_json::{Value, json};
 
-use super::call::{GuardedCallError, GuardedCallOutcome, GuardedCallResponse, send_call_batch};
+use super::call::{
+    BATCH_TIMEOUT_FACTOR, GuardedCallError, GuardedCallOutcome, GuardedCallResponse, send_one_call,
+};
 use crate::postgres::PgStore;
-use crate::sql::reading::{SqlParameter, StatementRequest, expect_single_row};
+use crate::sql::reading::{ReadOnlyConnection, SqlParameter, StatementRequest, expect_single_row};
 
 /// The most resumes of one transaction. Each takes four subtransactions, and PostgreSQL caches 64 for a session. Beyond
 /// that, every other session has to look them up in `pg_subtrans`, which slows the live service down.
@@ -33,7 +34,7 @@ pub(super) fn are_resumes(calls: &[Call]) -> bool {
 /// Returns one answer for each call. A call that its shared transaction has certainly not made is then sent alone.
 pub(super) async fn resume_together(
     store: &PgStore,
-    line: &mut DatabaseSession,
+    line: &mut ReadOnlyConnection,
     calls: Vec<Call>,
 ) -> Vec<Answer> {
     let mut answers = Vec::with_capacity(calls.len());
@@ -78,7 +79,7 @@ async fn may_take_further_locks(store: &PgStore) -> Result<bool, StoreError> {
 /// Returns the answers of the calls that were made or may have been, by their position.
 async fn send_shared(
     store: &PgStore,
-    line: &mut DatabaseSession,
+    line: &mut ReadOnlyConnection,
     calls: &[Call],
 ) -> BTreeMap<usize, Answer> {
     let arguments: Vec<&Value> = calls.iter().map(|(_, arguments)| arguments).collect();
@@ -111,12 +112,12 @@ async fn send_shared(
         .collect()
 }
 
-/// Sends one call as a batch, which has time for a scan and ends when the client is gone.
-async fn send(store: &PgStore, line: &mut DatabaseSession, call: &Call) -> Answer {
-    let mut answers = send_call_batch(store, line, std::slice::from_ref(call), 1).await;
-    answers.pop().unwrap_or_else(|| {
-        Err(GuardedCallError::Lost(
-            "The database sent no response.".to_owned(),
-        ))
-    })
+/// Sends one call with time for a scan.
+async fn send(
+    store: &PgStore,
+    line: &mut ReadOnlyConnection,
+    (function, arguments): &Call,
+) -> Answer {
+    let time = store.options.act_within * BATCH_TIMEOUT_FACTOR;
+    send_one_call(store, line, (function, arguments), time).await
 }

@@ -51,7 +51,7 @@ impl PgStore {
         let mut line = open_write_session(self).await?;
         let report = json!({ "scope": step.id.scope, "key": step.id.key, "plan_hash": step.hash, "why": why, "rule": rule });
         let answer = call_guarded_function(self, &mut line, "do_contradiction", report).await;
-        line.close().await;
+        self.give_back(line).await;
         let answer = answer?;
         if answer.word == GuardedCallOutcome::Done {
             return Ok(());

@@ -117,11 +117,7 @@ impl PgStore {
             expect_done(call.await)
         };
         let saved = saving.await;
-        if saved.is_ok() {
-            self.release_write_session(line).await;
-        } else {
-            line.close().await;
-        }
+        self.give_back(line).await;
         saved
     }
 }

@@ -15,11 +15,10 @@ use crate::act::call::{
 };
 use crate::options::StoreOptions;
 use crate::postgres::PgStore;
-use crate::sql::reading;
+use crate::sql::reading::{QueryPlanCaching, ReadOnlyConnection};
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
-use pgconnect::DatabaseSession;
 use reconcile::settlement::{BreakKind, LoadedSettlementReport};
 
 /// The timeout for storing one batch of a settlement report's lines, or for comparing the whole report. It is long
@@ -110,7 +109,7 @@ pub enum ReportStorageError {
 /// A database connection on which a settlement report is loaded.
 pub struct ReportLoadSession<'s> {
     store: &'s PgStore,
-    line: DatabaseSession,
+    line: ReadOnlyConnection,
     environment: String,
     operator: Operator,
 }
@@ -131,7 +130,7 @@ impl<'s> ReportLoadSession<'s> {
                 })?;
         Ok(Self {
             store,
-            line: reading::open_console_session(&store.options).await?,
+            line: ReadOnlyConnection::open(&store.options, QueryPlanCaching::AsNeeded).await?,
             environment,
             operator,
         })

@@ -1,12 +1,13 @@
 //! Joins several statements into one message, so that they cost one round trip.
 //!
 //! Such a message has no bound parameters. Text is therefore sent in hexadecimal and decoded by
-//! the server, so that no character of a value is ever read as SQL.
+//! the server, so that no character of a value is ever read as SQL. JSON, which can be long, is quoted instead.
 
 use chrono::Datelike as _;
 use failpoint::step;
 use futures_util::StreamExt as _;
 use payments::time::Instant;
+use serde::Serialize;
 use sqlx::postgres::PgRow;
 use sqlx::{Either, Executor as _, PgConnection};
 
@@ -70,11 +71,21 @@ impl StatementBatch {
 }
 
 /// Returns an SQL expression whose value is this text.
-pub(crate) fn sql_text_literal(text: &str) -> String {
+fn sql_text_literal(text: &str) -> String {
     format!(
         "pg_catalog.convert_from(pg_catalog.decode('{}', 'hex'), 'UTF8')",
         hex::encode(text)
     )
+}
+
+/// Returns a constant whose text is this value as JSON. It means the same under every setting of the server, and JSON
+/// has no NUL or line break that could end it.
+pub(crate) fn sql_json_literal(value: &impl Serialize) -> serde_json::Result<String> {
+    let json = serde_json::to_string(value)?;
+    Ok(format!(
+        "E'{}'",
+        json.replace('\\', r"\\").replace('\'', "''")
+    ))
 }
 
 fn sql_timestamp_literal(at: Instant) -> String {
@@ -121,6 +132,12 @@ mod tests {
             SqlParameter::Text("';\\é".to_owned()).to_sql_literal(),
             "pg_catalog.convert_from(pg_catalog.decode('273b5cc3a9', 'hex'), 'UTF8')"
         );
+    }
+
+    #[test]
+    fn quotes_and_backslashes_cannot_end_a_json_literal() {
+        let literal = sql_json_literal(&"\\'; \n\0").unwrap();
+        assert_eq!(literal, r#"E'"\\\\''; \\n\\u0000"'"#);
     }
 
     #[test]

@@ -21,6 +21,7 @@ use sqlx::postgres::PgRow;
 use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
+use super::batch::{StatementBatch, StatementBatchResponse};
 use super::error::{
     add_grant_advice, convert_sqlx_error, is_connection_lost, is_schema_mismatch,
     is_shard_connection_error, sqlstate,
@@ -100,9 +101,7 @@ enum ReadTransactionState {
 }
 
 /// Opens a connection of the console.
-pub(crate) async fn open_console_session(
-    options: &StoreOptions,
-) -> Result<DatabaseSession, StoreError> {
+async fn open_console_session(options: &StoreOptions) -> Result<DatabaseSession, StoreError> {
     let mut session = step(
         "connect",
         "",
@@ -129,7 +128,7 @@ const STATEMENT_TIMEOUT_SLACK: Duration = Duration::from_millis(300);
 /// The time after its last use for which a connection is assumed to be alive.
 const MAX_IDLE_BEFORE_LIVENESS_CHECK: Duration = Duration::from_secs(2);
 
-/// A connection that only reads, and its running transaction.
+/// A connection whose own transactions only read. Between them it can carry guarded calls.
 pub struct ReadOnlyConnection {
     session: DatabaseSession,
     watch: Arc<LockWatch>,
@@ -179,6 +178,7 @@ impl ReadOnlyConnection {
             DateTime::UNIX_EPOCH,
         );
         Ok(Self {
+            prepared: PreparedStatements::new(session.pooling),
             session,
             watch: Arc::default(),
             warnings: ServerWarnings::new(),
@@ -192,7 +192,6 @@ impl ReadOnlyConnection {
             plans,
             lost: None,
             transaction: ReadTransactionState::None,
-            prepared: PreparedStatements::default(),
             fetched: VecDeque::new(),
             used_at: monotonic_now(),
             working_set: None,
@@ -219,6 +218,30 @@ impl ReadOnlyConnection {
 
     pub(crate) async fn close(self) {
         self.session.close().await;
+    }
+
+    /// Sends guarded calls between two reads. The connection counts as lost until the server has answered.
+    pub(crate) async fn send_calls(
+        &mut self,
+        batch: &StatementBatch,
+        about: &str,
+    ) -> StatementBatchResponse {
+        self.lost = Some(StoreError::TimedOut {
+            what: about.to_owned(),
+        });
+        let connection = &mut self.session.connection;
+        let response = batch.send(connection, "call", about).await;
+        let is_usable = match &response.error {
+            Some(error) if is_connection_lost(error) => false,
+            Some(_) => (step("end", about, connection.execute("ROLLBACK")).await).is_ok(),
+            None => true,
+        };
+        if is_usable {
+            self.lost = None;
+            self.session.connection.shrink_buffers();
+            self.used_at = monotonic_now();
+        }
+        response
     }
 
     /// Runs `work` in one read-only transaction within `time`. The requests in `ahead` are sent with
@@ -259,7 +282,7 @@ impl ReadOnlyConnection {
         let starting = async {
             self.prefetch(ahead).await;
             if self.fetched.is_empty() {
-                self.ensure_transaction_open(what).await?;
+                self.ensure_transaction_open().await?;
             }
             self.ensure_not_lost()
         };
@@ -285,9 +308,8 @@ impl ReadOnlyConnection {
             self.fetched.clear();
             self.working_set = None;
             self.ensure_not_lost()?;
-            if std::mem::replace(&mut self.transaction, ReadTransactionState::None)
-                == ReadTransactionState::Open
-            {
+            if self.transaction == ReadTransactionState::Open {
+                self.note_end_of_transaction();
                 let ended = step("end", "reading", self.session.connection.execute("COMMIT")).await;
                 ended.map_err(|error| self.mark_connection_lost(&error, what))?;
             }
@@ -367,17 +389,14 @@ impl ReadOnlyConnection {
     }
 
     /// Starts a transaction, unless one is open.
-    async fn ensure_transaction_open(&mut self, what: &str) -> Result<(), StoreError> {
+    async fn ensure_transaction_open(&mut self) -> Result<(), StoreError> {
         self.ensure_not_lost()?;
         if self.transaction == ReadTransactionState::Open {
             return Ok(());
         }
-        if self.keeps_prepared_statements() {
-            self.send_next_batch(&mut VecDeque::new(), TransactionAfterPrefetch::Continue)
-                .await;
-            return self.ensure_not_lost();
-        }
-        self.begin_unbatched_transaction(what).await
+        let then = TransactionAfterPrefetch::Continue;
+        Box::pin(self.send_next_batch(&mut VecDeque::new(), then)).await;
+        self.ensure_not_lost()
     }
 
     /// Starts a read-only transaction with separate statements instead of one batched message.
@@ -405,12 +424,19 @@ impl ReadOnlyConnection {
 
     /// Rolls back a failed transaction.
     async fn roll_back(&mut self, what: &str) {
+        self.note_end_of_transaction();
+        let batch = self.prepared.rollback();
+        let response = batch.send(&mut self.session.connection, "undo", what).await;
+        if let Some(error) = response.error {
+            self.mark_connection_lost(&error, what);
+        }
+    }
+
+    /// A pooler now gives the process to other clients, whose statements must never be cancelled.
+    fn note_end_of_transaction(&mut self) {
         self.transaction = ReadTransactionState::None;
         if !self.keeps_prepared_statements() {
             self.watch.set_pid(None);
-        }
-        if let Err(error) = step("undo", what, self.session.connection.execute("ROLLBACK")).await {
-            self.mark_connection_lost(&error, what);
         }
     }
 
@@ -612,7 +638,7 @@ impl ReadOnlyConnection {
                 what: format!("{what}: the timeout was reached before the query could be sent"),
             });
         }
-        self.ensure_transaction_open(what).await?;
+        self.ensure_transaction_open().await?;
         if self.limit > left.saturating_add(STATEMENT_TIMEOUT_SLACK) {
             let time = sqlx::query(SET_STATEMENT_TIMEOUT_SQL)
                 .persistent(self.keeps_prepared_statements())

@@ -14,7 +14,7 @@ use super::{
     ApplyPlanJob, LONGEST_READ_PAUSE, PlanStepWithResult, SHORTEST_READ_PAUSE,
     UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND, verified_step_result,
 };
-use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::executor::FinalProviderCheck;
 use crate::act::session::RecordProcessingError;
 use crate::clock;
 
@@ -110,13 +110,7 @@ impl<'a> ApplyPlanJob<'a> {
         record: Result<RecordWithHistory, RecordProcessingError>,
     ) -> RetryEffect {
         let looked_up = match record {
-            Ok(record) => {
-                Box::pin(
-                    self.session
-                        .look_up_single_record(&record, LookupStorage::Database),
-                )
-                .await
-            }
+            Ok(record) => self.session.look_up_and_store(record).await,
             Err(why) => Err(why),
         };
         let mut effect = RetryEffect::Missing;

@@ -7,7 +7,7 @@ use payments::resume::ResumeKind;
 use store::MAX_SHARED_RESUMES;
 
 use super::{ApplyPlanJob, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE, WAIT_AFTER_COMMAND};
-use crate::act::executor::{FinalProviderCheck, LookupStorage};
+use crate::act::executor::FinalProviderCheck;
 use crate::act::session::RecordProcessingError;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
 use crate::lookup::mode::LookupMode;
@@ -125,10 +125,7 @@ impl<'a> ApplyPlanJob<'a> {
         }
         let looked_up = async {
             let record = self.session.read_record(&slot.step.id).await?;
-            let (_, lookup) = self
-                .session
-                .look_up_single_record(&record, LookupStorage::Database)
-                .await?;
+            let (_, lookup) = self.session.look_up_and_store(record.clone()).await?;
             Ok::<_, RecordProcessingError>(PlanStepResult::against_failure(&record, &lookup))
         };
         let doubt = Box::pin(looked_up)

@@ -11,7 +11,7 @@ use super::request::{
     PrefetchRequests, StatementExecutionMode, StatementRequest, TransactionAfterPrefetch,
 };
 use super::script::{BatchStatementKind, RequestBatchBuilder};
-use super::{ReadOnlyConnection, ReadTransactionState, time_until_deadline};
+use super::{LONG_READ_TIMEOUT, ReadOnlyConnection, ReadTransactionState, time_until_deadline};
 use crate::sql::batch::StatementBatchResponse;
 use crate::sql::error::is_connection_lost;
 
@@ -37,14 +37,11 @@ impl ReadOnlyConnection {
     /// Sends requests together. Asking for one of them afterwards costs no round trip.
     ///
     /// This is only an optimisation: a request that could not be sent here is sent when it is asked
-    /// for. Behind a transaction pooler, which cannot keep prepared statements, none is sent ahead.
+    /// for.
     pub(crate) async fn prefetch(
         &mut self,
         PrefetchRequests { requests, then, .. }: PrefetchRequests,
     ) {
-        if !self.keeps_prepared_statements() {
-            return;
-        }
         let is_batchable = |request: &StatementRequest| request.checked.is_batchable();
         let then = if requests.iter().all(is_batchable) {
             then
@@ -57,6 +54,13 @@ impl ReadOnlyConnection {
             && self.lost.is_none()
             && !time_until_deadline(self.deadline).is_zero()
         {
+            // A long read is watched by its process, which a pooler names only once the transaction has begun.
+            if self.allowed >= LONG_READ_TIMEOUT
+                && self.watch.pid().is_none()
+                && self.ensure_transaction_open().await.is_err()
+            {
+                return;
+            }
             self.send_next_batch(&mut waiting, then).await;
         }
     }
@@ -173,7 +177,7 @@ impl ReadOnlyConnection {
                             took: Duration::ZERO,
                         }));
                 }
-                BatchStatementKind::Commit => self.transaction = ReadTransactionState::None,
+                BatchStatementKind::Commit => self.note_end_of_transaction(),
                 BatchStatementKind::Prepare(..) | BatchStatementKind::Deallocate(_) => {}
             }
         }

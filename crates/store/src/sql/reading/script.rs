@@ -1,14 +1,17 @@
 //! Writes the message for a set of requests, and keeps track of the statements that it prepares.
 //!
 //! Statements are prepared with `PREPARE` and run with `EXECUTE`, so their text is never mixed with
-//! values, and the server can keep their plans.
+//! values, and the server can keep their plans. Behind a transaction pooler, other clients get the server's connection
+//! next, so each statement is dropped again in the same message.
 
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::request::{SqlParameter, StatementExecutionMode, StatementRequest};
 use crate::sql::batch::StatementBatch;
 use mapping::statement::sql_if_safe_to_batch;
+use pgconnect::ConnectionPoolingMode;
 
 /// The SQL that runs before and after each query in a batch. It returns the microseconds since the batch reached the
 /// server, and sets the next statement's timeout to `$1` ms or to what is left of `$2` ms, whichever is less.
@@ -31,8 +34,10 @@ pub(super) struct StatementSignature {
 }
 
 /// The statements that are prepared on a connection.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct PreparedStatements {
+    /// The number of statements that may stay prepared.
+    room: usize,
     kept: Vec<(StatementSignature, String)>,
     /// The names of prepared statements that were needed only once and have not been deallocated yet.
     temporary: Vec<String>,
@@ -55,6 +60,31 @@ pub(super) enum BatchStatementKind {
 }
 
 impl PreparedStatements {
+    pub fn new(pooling: ConnectionPoolingMode) -> Self {
+        let (room, named) = match pooling {
+            ConnectionPoolingMode::Session => (MAX_PREPARED_STATEMENTS, 0),
+            // A client that has not noticed the pooler may have left the first names behind.
+            ConnectionPoolingMode::Transaction => (0, RandomState::new().hash_one(()) / 2),
+        };
+        Self {
+            room,
+            kept: Vec::new(),
+            temporary: Vec::new(),
+            named,
+        }
+    }
+
+    /// Returns the message that ends a failed transaction. It drops the statements that the failure has left prepared,
+    /// while a pooler still gives us the same server.
+    pub fn rollback(&mut self) -> StatementBatch {
+        let mut batch = StatementBatch::default();
+        batch.push("ROLLBACK");
+        for name in self.temporary.drain(..) {
+            batch.push(&format!("DEALLOCATE {name}"));
+        }
+        batch
+    }
+
     /// Updates the list of prepared statements after one statement of a batch has completed.
     pub fn record_completed_statement(&mut self, part: &BatchStatementKind) {
         match part {
@@ -102,9 +132,6 @@ impl<'p> RequestBatchBuilder<'p> {
         if let Some(settings) = settings {
             script.push(super::BEGIN_READ_ONLY_SQL, BatchStatementKind::Begin);
             script.add_statement_for_request(settings, BatchStatementKind::Settings);
-        }
-        for name in script.prepared.temporary.clone() {
-            script.deallocate(name);
         }
         script.add_timer_statement();
         script
@@ -155,7 +182,7 @@ impl<'p> RequestBatchBuilder<'p> {
         let mut lasting = self.prepared.kept.iter().chain(&self.added);
         let known = lasting.find(|(known, _)| *known == signature);
         let known = known.map(|(_, name)| name.clone());
-        let has_room = self.prepared.kept.len() + self.added.len() < MAX_PREPARED_STATEMENTS;
+        let has_room = self.prepared.kept.len() + self.added.len() < self.prepared.room;
         let lasts = known.is_some() || (has_room && request.wanted == StatementExecutionMode::Rows);
         let name = known.unwrap_or_else(|| {
             self.add_prepare_statement(signature.clone(), lasts.then_some(signature))

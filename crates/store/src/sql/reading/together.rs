@@ -1,7 +1,6 @@
 //! Sends the same query about many records as one statement.
 //!
-//! The server takes longer to set up a large query than to run it for one record. Behind a transaction pooler, each
-//! statement also costs round trips of its own.
+//! The server takes longer to set up a large query than to run it for one record.
 
 use std::time::Duration;
 
