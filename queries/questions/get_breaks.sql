@@ -1,8 +1,8 @@
 -- The open breaks between settlement reports and our database, oldest first.
 -- $1 bigint: the row limit.
 -- A break that is in two reports counts once. Acknowledged breaks are left out, and so are those
--- that were resolved later: our payment arrived, a later report has it, or the charge was reversed
--- before the money was received.
+-- that were resolved later: our payment arrived, a later report has it, the charge was reversed
+-- before the money was received, or a report shows that a charge without a row was refunded in full.
 -- A charge without a row is given to the payment of its amount that was marked as not charged on a statement at about its time.
 -- roles: payments.succeeded, payments.amount, payments.currency
 -- if distributed
@@ -77,6 +77,17 @@ WHERE NOT EXISTS (
     WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
       AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
   )
+  -- Reports may overlap, so the refunds of one report have to suffice. They may have either sign, as in a ticket,
+  -- and a report with the other sign has taken the refund back.
+  WHEN b.kind = 'orphan' AND b.theirs_amount > 0 AND (
+    SELECT (min(m.amount) >= 0 OR max(m.amount) <= 0) AND max(abs(m.amount)) >= b.theirs_amount
+    FROM (
+      SELECT sum(x.amount) AS amount
+      FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND y.withdrawal IS NULL
+      WHERE x.ref = b.ref AND x.kind = 'refund' AND x.part IS DISTINCT FROM 'undone' AND y.provider = b.provider
+      GROUP BY x.load_id
+    ) m
+  ) THEN false
   WHEN coalesce(t.amount, b.theirs_amount) <= 0 THEN EXISTS (SELECT 1 FROM near_payments p WHERE p.id_raw = {b.payment_id as payments.id} AND p.status = 'succeeded')
   ELSE NOT EXISTS (
     SELECT 1

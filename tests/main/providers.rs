@@ -3,6 +3,7 @@
 mod adyen;
 mod card;
 mod commands;
+mod exported;
 mod gateway;
 mod reported;
 mod request_keys;

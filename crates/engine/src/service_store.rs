@@ -5,7 +5,7 @@ mod learned;
 mod settings;
 
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crash::SimulatedCrash;
 use guard::record_history::RecordWithHistory;
@@ -18,6 +18,8 @@ use payments::ids::{ProviderName, RecordId};
 use payments::links::ChargeFieldLinks;
 use payments::policy::Policy;
 use payments::query::ProviderLookUpQuery;
+use reconcile::ReconciliationFinding;
+use reconcile::shared::Shared;
 use store::RecordUse;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -35,6 +37,7 @@ pub struct ServiceStore {
     environment: Option<Environment>,
     mapping: Option<Arc<Mapping>>,
     learned: Arc<LearnedIds>,
+    exported: Mutex<Vec<Shared<ReconciliationFinding>>>,
     /// Only a rehearsal's own copy has one.
     crash: Option<SimulatedCrash>,
 }
@@ -56,6 +59,7 @@ impl ServiceStore {
             mapping: options.mapping.clone(),
             store: Arc::new(PgStore::new(options)),
             learned: Arc::default(),
+            exported: Mutex::default(),
             crash: None,
         }
     }
@@ -68,8 +72,19 @@ impl ServiceStore {
             environment: self.environment.clone(),
             mapping: self.mapping.clone(),
             learned: Arc::clone(&self.learned),
+            exported: Mutex::default(),
             crash: Some(crash),
         }
+    }
+
+    /// Returns the findings of loaded reports that the last snapshot had.
+    pub(crate) fn exported_findings(&self) -> Vec<Shared<ReconciliationFinding>> {
+        let findings = self.exported.lock().unwrap_or_else(PoisonError::into_inner);
+        findings.clone()
+    }
+
+    pub(crate) fn keep_exported_findings(&self, findings: Vec<Shared<ReconciliationFinding>>) {
+        *self.exported.lock().unwrap_or_else(PoisonError::into_inner) = findings;
     }
 
     pub(crate) fn is_same_database(&self, other: &Self) -> bool {

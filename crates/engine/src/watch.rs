@@ -3,6 +3,7 @@
 pub(crate) mod acknowledged_violations;
 pub mod background_lookups;
 pub mod changes;
+mod exported_findings;
 pub mod observer;
 pub mod open_violations;
 pub mod poller;

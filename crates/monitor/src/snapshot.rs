@@ -23,7 +23,8 @@ use payments::record::Record;
 use payments::terms::OrderPaymentModel;
 use payments::time::{Instant, Seconds};
 use reconcile::rule::RuleReport;
-use reconcile::settlement::Reconciliation;
+use reconcile::settlement::{Reconciliation, SettlementBreak};
+use reconcile::shared::Shared;
 use reconcile::{LiveReconciliationSummary, OpenPaymentCountsWithoutRisk, ReconciliationFinding};
 
 /// A kind of problem that is counted in every poll and shown on the Overview screen.
@@ -298,6 +299,9 @@ pub struct Snapshot {
     /// The state of live reconciliation with each provider. The mismatches also appear as
     /// violations in `rules`.
     pub live: Vec<LiveReconciliationSummary>,
+    /// The findings among the breaks of providers that have no adapter. Their alarm is that of the breaks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exported: Vec<Shared<ReconciliationFinding>>,
     /// The results of the provider lookups that the console makes in the background, or `None` if it makes none.
     pub survey: Option<Arc<crate::lookup_summary::BackgroundProviderLookups>>,
     pub details: Arc<ConsoleOnlySnapshotData>,
@@ -331,11 +335,22 @@ impl Snapshot {
         lists.flatten()
     }
 
-    /// Returns the findings of live reconciliation that nobody has acknowledged.
+    /// Returns the findings of live reconciliation and of loaded reports that nobody has acknowledged.
     pub fn open_findings(&self) -> impl Iterator<Item = &ReconciliationFinding> {
         self.live
             .iter()
             .flat_map(LiveReconciliationSummary::open_findings)
+            .chain(self.exported.iter().map(|finding| &**finding))
+    }
+
+    /// Returns the open breaks of the loaded reports that are not among the findings.
+    pub fn breaks_without_finding(&self) -> Vec<&SettlementBreak> {
+        let found: BTreeSet<_> = (self.exported.iter())
+            .map(|finding| finding.acknowledgement_key())
+            .collect();
+        let reports = self.reconciliation.value().into_iter();
+        let breaks = reports.flat_map(|reports| &reports.breaks);
+        (breaks.filter(|open| !found.contains(&open.acknowledgement_key()))).collect()
     }
 
     /// Returns the count of one health signal, such as stuck records, or `None` if the signal is disabled or could not

@@ -480,6 +480,7 @@ impl ChargeComparer<'_> {
     ) -> ReconciliationFinding {
         ReconciliationFinding {
             is_renewal: false,
+            settlement_break: None,
             kind: match charge.presence {
                 ChargePresenceAtProvider::Found => what.kind,
                 // Only a ticket proves that there is no charge on any account.

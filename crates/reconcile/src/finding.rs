@@ -29,6 +29,9 @@ pub struct ReconciliationFinding {
     /// Whether it is undecided because the shop may keep no rows for renewals.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_renewal: bool,
+    /// The break of a loaded report from which it comes. One acknowledgement ends both.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settlement_break: Option<FindingAcknowledgementKey>,
 }
 
 /// What the findings of one purchase have in common.
@@ -40,6 +43,9 @@ pub enum PurchaseName {
 
 impl ReconciliationFinding {
     pub fn acknowledgement_key(&self) -> FindingAcknowledgementKey {
+        if let Some(key) = &self.settlement_break {
+            return key.clone();
+        }
         FindingAcknowledgementKey::for_charge(
             &self.provider,
             self.kind,

@@ -17,6 +17,7 @@ mod comparison;
 mod connected;
 mod coverage;
 mod ended;
+mod exported;
 mod failed_calls;
 mod finding;
 mod foreign;
@@ -61,6 +62,7 @@ pub use collector::ChargeCollector;
 pub use connected::{AccountListFailure, AccountPage, AccountSource};
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
+pub use exported::ExportedCharge;
 pub use failed_calls::{
     ChargelessRow, ChargelessStanding, MAX_CHARGELESS_ROWS, ShownAttempts, find_failed_calls,
 };
@@ -88,8 +90,8 @@ pub use rows::{
 };
 pub use rule_candidates::{CandidateProgress, RuleCandidate, report_decided_by_balance};
 pub use state::{
-    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings, MAX_TRACKED_CHARGES,
-    ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
+    ChargeItems, LiveReconciliationPhase, LiveReconciliationSettings, MAX_PENDING_CHARGES,
+    MAX_TRACKED_CHARGES, ReconciliationFailure, ReconciliationState, RemainingReconciliationWork,
 };
 pub use summary::{
     LiveReconciliationStatus, LiveReconciliationSummary, PartialReconciliationPolicy,

@@ -55,9 +55,11 @@ pub use items::ChargeItems;
 const HIGH_VOLUME_CHARGES: usize = 30_000;
 const HIGH_VOLUME_PERIOD: Seconds = Seconds(72 * 3_600);
 
-/// The maximum number of tracked charges, which are those that disagree with our rows or are not final. Beyond it, no
-/// more charges are listed.
+/// The maximum number of charges that disagree with our rows. Beyond it, no more charges are listed.
 pub const MAX_TRACKED_CHARGES: usize = 20_000;
+
+/// The same for the charges that are still pending, such as the debits of a billing run.
+pub const MAX_PENDING_CHARGES: usize = 100_000;
 
 /// How early a reconciliation round may start. Cron is never exactly on time, and a run must not be skipped for being a
 /// second early.
@@ -159,6 +161,11 @@ pub enum ReconciliationFailure {
          applications' charges with `compare_only` in [policy]"
     )]
     TooManyCharges,
+    #[error(
+        "more than {MAX_PENDING_CHARGES} charges are pending. Leave some out with `compare_except` in [policy], or wait \
+         until they have settled"
+    )]
+    TooManyPending,
     #[error(
         "the filter leaves out every recent charge that a payment stores, such as {example}, \
          so it would also hide charges that no payment records. Correct `compare_only` or \
@@ -399,6 +406,7 @@ impl ReconciliationState {
             | LiveReconciliationPhase::Blocked(
                 ReconciliationFailure::Calibration { .. }
                 | ReconciliationFailure::TooManyCharges
+                | ReconciliationFailure::TooManyPending
                 | ReconciliationFailure::FilterHidesOurs { .. },
             ) => every,
             LiveReconciliationPhase::Blocked(
@@ -598,6 +606,19 @@ impl ReconciliationState {
             progress.note_asked(candidate.rule, candidate.payment.clone(), now);
         }
         self.unread.len() > before
+    }
+
+    pub(super) fn ensure_room_for_charges(&self) -> Result<(), ReconciliationFailure> {
+        let pending = self.all_tracked();
+        let pending = pending.filter(|tracked| tracked.charge.class == ChargeStatusClass::Pending);
+        let pending = pending.count();
+        if pending > MAX_PENDING_CHARGES {
+            return Err(ReconciliationFailure::TooManyPending);
+        }
+        if self.tracked.len() - pending > MAX_TRACKED_CHARGES {
+            return Err(ReconciliationFailure::TooManyCharges);
+        }
+        Ok(())
     }
 
     pub(super) fn all_tracked(&self) -> impl Iterator<Item = &TrackedCharge> {

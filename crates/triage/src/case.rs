@@ -367,6 +367,19 @@ of_record!(
 );
 
 impl SupportCase {
+    /// Whether a provider of these payments has no adapter, so that its loaded reports are all that is known of it. A row
+    /// need not name its provider.
+    pub fn has_only_export_of(&self, provider: Option<&ProviderName>) -> bool {
+        let may_be = |name: &Option<ProviderName>| {
+            (name.as_ref().zip(provider)).is_none_or(|(name, provider)| name == provider)
+        };
+        let mut lines = self.settlements.iter().flatten();
+        lines.any(|line| may_be(&line.provider))
+            && self.payments.iter().flatten().any(|row| {
+                row.coverage == Some(ProviderNotQueryableReason::NoAdapter) && may_be(&row.provider)
+            })
+    }
+
     /// Returns the payments that the case shows, and then those of other scopes.
     pub(crate) fn all_payments(&self) -> impl Iterator<Item = &Payment> {
         self.payments

@@ -184,8 +184,8 @@ fn refund_rows_for_order(
     }
 }
 
-/// Returns the provider of a charge: that of the payment that stores it, or else the one that returned it, or else the
-/// one that all payments of the case share.
+/// Returns the provider of a charge: that of the payment that stores it, or else the one that returned or
+/// reported it, or else the one that all payments of the case share.
 fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
     let known = case.charges.iter().flatten().find(|one| one.has_id(charge));
@@ -193,7 +193,11 @@ fn provider_of_charge(case: &SupportCase, charge: &ProviderRef) -> Option<Provid
     let own = payments()
         .find(|row| row.provider_ref().is_some_and(is_its_id))
         .and_then(|row| row.provider.clone());
-    own.or_else(|| known?.provider.clone()).or_else(|| {
+    let mut lines = case.settlements.iter().flatten();
+    let line = lines.find(|line| line.provider_ref.as_ref() == Some(charge));
+    let shown_by =
+        || (known.and_then(|known| known.provider.clone())).or_else(|| line?.provider.clone());
+    own.or_else(shown_by).or_else(|| {
         let mut all = payments().filter_map(|row| row.provider.as_ref());
         let first = all.next()?;
         all.all(|other| other == first).then(|| first.clone())

@@ -8,6 +8,7 @@ use guard::acknowledgement::FindingToAcknowledge;
 use guard::payment_state::PaymentState;
 use monitor::cause;
 use monitor::incident::{Incident, Subject, describe_attention};
+use monitor::snapshot::Snapshot;
 use payments::ids::{OrderId, RecordId};
 use payments::money::Totals;
 use payments::record::Record;
@@ -58,7 +59,7 @@ pub fn build(
     if let Some(cause) = main_cause(database, &found) {
         page.add_labelled_value("Cause", cause);
     }
-    for (nth, command) in next_commands(&incident).into_iter().enumerate() {
+    for (nth, command) in next_commands(&incident, snapshot).into_iter().enumerate() {
         let name = if nth == 0 { "Next" } else { "" };
         page.add_labelled_value(name, Text::command(format!("unstuck {command}{flags}")));
     }
@@ -81,7 +82,7 @@ fn add_each_finding(
             page.add_item("   ", Text::faint(link));
         }
     }
-    for mismatch in database.settlement_mismatches() {
+    for mismatch in database.snapshot.breaks_without_finding() {
         page.add_paragraph(FindingToAcknowledge::from(mismatch).description);
     }
 }
@@ -162,7 +163,7 @@ fn add_states(
             hint: Text::faint(examples(named.copied())),
         });
     }
-    let mismatches = database.settlement_mismatches();
+    let mismatches = database.snapshot.breaks_without_finding();
     if !mismatches.is_empty() {
         page.add_count(Count {
             count: mismatches.len(),
@@ -198,11 +199,13 @@ fn main_cause(database: &ReconciledDatabase, stuck: &[&Record]) -> Option<String
     }
 }
 
-fn next_commands(incident: &Incident) -> Vec<&'static str> {
-    let mut commands = Vec::new();
+fn next_commands(incident: &Incident, snapshot: &Snapshot) -> Vec<&'static str> {
+    const REFUNDS: &str = "findings --refunds refunds.csv";
+    // Only the tickets behind the sheet tell which lines of an export are double charges.
+    let mut commands = Vec::from_iter((!snapshot.exported.is_empty()).then_some(REFUNDS));
     for subject in incident.totals().into_keys() {
         let command = match subject {
-            CHARGED_TWICE => "findings --refunds refunds.csv",
+            CHARGED_TWICE => REFUNDS,
             Subject::Payment(_) => "resume --all",
             Subject::Finding(_) | Subject::Unasked | Subject::Unlisted => "triage ORDER --lookup",
         };

@@ -151,8 +151,12 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     seconds(engine::account::databases::MAX_CLOCK_SKEW.0),
                 ),
                 (
-                    "Charges that disagree with your rows or are not final. With more, the comparison stops fetching new charges from the provider.",
+                    "Charges that disagree with your rows. With more, the comparison stops fetching new charges from the provider.",
                     count(reconcile::MAX_TRACKED_CHARGES),
+                ),
+                (
+                    "Charges that are still pending, such as the debits of a billing run.",
+                    count(reconcile::MAX_PENDING_CHARGES),
                 ),
                 (
                     "Shortest time that a shop gets to record a new charge.",

@@ -77,6 +77,7 @@ fn a_comparison_that_has_not_ended_or_is_overdue_is_not_known() {
 fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
     let finding = ReconciliationFinding {
         is_renewal: false,
+        settlement_break: None,
         kind: FindingKind::NotRecorded,
         provider: ProviderName::new("acme-psp"),
         charge: ProviderRef::new("ch_7"),

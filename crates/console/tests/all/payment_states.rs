@@ -61,6 +61,7 @@ fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
         detail: "its payment is not recorded as paid".to_owned(),
         dashboard: None,
         is_renewal: false,
+        settlement_break: None,
     }
 }
 

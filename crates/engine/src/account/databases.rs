@@ -268,7 +268,7 @@ impl SharedDatabases {
     }
 }
 
-async fn match_in_batches(
+pub(crate) async fn match_in_batches(
     store: Arc<ServiceStore>,
     charges: Vec<Shared<ObservedCharge>>,
     links: ChargeFieldLinks,

@@ -154,6 +154,12 @@ impl ReconciliationFeed {
         }
     }
 
+    pub(crate) fn providers(&self) -> Vec<ProviderName> {
+        let compared = self.subscriptions.iter().map(|feed| &feed.provider);
+        let left_out = self.left_out.iter().map(|summary| &summary.provider);
+        compared.chain(left_out).cloned().collect()
+    }
+
     pub fn summaries(&self) -> Vec<LiveReconciliationSummary> {
         let summary = |one: &ReconciliationSubscription| {
             let published = one.published.borrow().summaries.get(one.database).cloned();
@@ -177,6 +183,16 @@ impl ReconciliationFeed {
         unfinished: PartialReconciliationPolicy,
     ) {
         snapshot.live = self.summaries();
+        // A report may have been loaded under another name than that of its adapter.
+        let live: HashSet<_> = (snapshot.live.iter())
+            .flat_map(|summary| {
+                summary
+                    .open_findings()
+                    .chain(&summary.acknowledged_findings)
+            })
+            .map(|finding| &finding.charge)
+            .collect();
+        (snapshot.exported).retain(|finding| !live.contains(&finding.charge));
         snapshot.price_by_charges();
         snapshot.count_purchases_at_risk();
         let published: Vec<_> = (self.subscriptions.iter())

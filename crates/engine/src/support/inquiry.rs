@@ -107,13 +107,14 @@ impl SupportCaseData {
         Ok(Some(Self { case, keys }))
     }
 
-    /// Returns true if the provider has responded to a lookup of every idempotency key during this
-    /// run.
-    pub(crate) fn provider_responded_for_all_keys(&self) -> bool {
+    /// Whether every key has an answer from this run, or an export in its place. `judged` is the case of the verdict.
+    pub(crate) fn has_current_answers(&self, judged: &SupportCase) -> bool {
         self.keys.iter().all(|key| {
-            key.asked
-                .iter()
-                .any(|one| !matches!(one.outcome, LookupOutcome::Unreachable { .. }))
+            let record = key.record.as_ref().map(|history| &history.detail.record);
+            let provider = record.and_then(|record| record.provider.as_ref());
+            judged.has_only_export_of(provider)
+                || (key.asked.iter())
+                    .any(|lookup| !matches!(lookup.outcome, LookupOutcome::Unreachable { .. }))
         })
     }
 
@@ -250,8 +251,9 @@ fn provider_not_asked_warning(id: &RecordId, why: &str) -> String {
 }
 
 fn no_adapter_warning(id: &RecordId, provider: Option<&ProviderName>) -> String {
-    let name = provider.map_or("(not known)", ProviderName::as_str);
-    provider_not_asked_warning(id, &format!("no adapter is configured for provider {name}"))
+    let which = provider.map(|name| format!(" for provider {name}"));
+    let why = format!("no adapter is configured{}", which.unwrap_or_default());
+    provider_not_asked_warning(id, &why)
 }
 
 /// Returns a warning if a provider lookup failed, found nothing or may be incomplete.

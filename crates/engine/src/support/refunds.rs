@@ -94,7 +94,12 @@ pub async fn double_charges_in_findings(
     // Without the audit log, nothing can have been acknowledged.
     let acknowledged = store.acknowledged_findings(&keys).await.unwrap_or_default();
     let open = (found.into_iter()).filter(|one| !acknowledged.contains(&one.acknowledgement_key()));
-    open.map(|finding| finding.operation()).collect()
+    // An export's comparison does not read the charges that rows store, so the ticket decides which orders have two.
+    let exported = store.exported_findings().into_iter();
+    let exported = exported.filter(|finding| finding.database.is_some());
+    (open.map(|finding| finding.operation()))
+        .chain(exported.map(|finding| finding.operation()))
+        .collect()
 }
 
 /// Checks the purchases of the records `asked`, and each purchase in `others`, for double charges, and collects the
@@ -149,7 +154,7 @@ pub async fn find_due_refunds(
             // An older, stored lookup would miss a refund that was made since.
             for order in triage
                 .orders
-                .extract_if(.., |_| !inquiry.provider_responded_for_all_keys())
+                .extract_if(.., |_| !inquiry.has_current_answers(&case))
             {
                 let name = order.order.as_ref().map_or("", |order| order.as_str());
                 found.exclude_order(RefundExclusionReason::InDoubt, name);

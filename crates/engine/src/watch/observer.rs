@@ -26,6 +26,7 @@ use tokio::sync::watch;
 
 use super::acknowledged_violations::AcknowledgedViolations;
 use super::background_lookups::LookupTask;
+use super::exported_findings::ExportedFindings;
 use super::rule_checker::{RuleChecker, RunKind};
 use super::screen_details::ScreenDetailsFeed;
 use super::sources::ExternalDataSources;
@@ -105,6 +106,7 @@ pub struct Observer {
     details: Option<ScreenDetailsFeed>,
     open_with_findings: OpenPaymentsWithFindings,
     acknowledged: AcknowledgedViolations,
+    exported: ExportedFindings,
     recent: watch::Sender<Option<Arc<RecentPayments>>>,
     rules: RuleChecker,
     /// Signals that the rules have caught up.
@@ -122,6 +124,7 @@ impl Observer {
             details: None,
             open_with_findings: OpenPaymentsWithFindings::default(),
             acknowledged: AcknowledgedViolations::default(),
+            exported: ExportedFindings::default(),
             recent: watch::Sender::default(),
             rules_checked: watch::Sender::default(),
             progress: Mutex::default(),
@@ -206,8 +209,15 @@ impl Observer {
         self.latest_snapshot().await
     }
 
-    async fn latest_snapshot(&self) -> PollResult {
+    async fn poll(&self) -> PollResult {
         let mut snapshot = self.store.poll().await?;
+        let adapters = self.sources.live.providers();
+        Box::pin((self.exported).add_to(&mut snapshot, &self.store, &adapters)).await;
+        Ok(snapshot)
+    }
+
+    async fn latest_snapshot(&self) -> PollResult {
+        let mut snapshot = self.poll().await?;
         match self.recent.borrow().as_ref() {
             Some(recent) => recent.add_to_snapshot(&mut snapshot),
             None => snapshot.checking.extend([FirstRead::Outcomes]),
@@ -290,7 +300,7 @@ impl Observer {
 
     async fn poll_and_run_rules(&self, kind: RunKind) -> PollResult {
         let polled = match self.store.inspect_before_poll().await {
-            Ok(()) => self.store.poll().await,
+            Ok(()) => self.poll().await,
             Err(error) => Err(error),
         };
         // A caller that cannot wait for the rules still gets the stuck payments.
@@ -330,7 +340,7 @@ impl Observer {
         self.sources.live.wait_for_first_results().await;
         let mut polled = Ok(first);
         if !self.sources.live.subscriptions.is_empty() {
-            polled = self.store.poll().await;
+            polled = self.poll().await;
             if let Ok(snapshot) = &mut polled {
                 self.rules.add_to_snapshot(&self.store, snapshot);
             }

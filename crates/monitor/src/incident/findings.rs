@@ -62,7 +62,8 @@ pub struct FindingsByPurchase {
 
 impl FindingsByPurchase {
     pub fn open_in(snapshot: &Snapshot) -> Self {
-        Self::new(snapshot.live.iter().flat_map(|summary| &summary.findings))
+        let live = snapshot.live.iter().flat_map(|summary| &summary.findings);
+        Self::new(live.chain(&snapshot.exported))
     }
 
     pub(super) fn new<'f>(

@@ -227,7 +227,7 @@ impl IncidentReport {
         let Some(settlement) = snapshot.reconciliation.value() else {
             return;
         };
-        for open in &settlement.breaks {
+        for open in snapshot.breaks_without_finding() {
             let description = FindingToAcknowledge::from(open).description;
             self.add_problem(
                 open.at,

@@ -14,7 +14,7 @@ use crate::list_check::charge_id_and_aliases;
 use crate::periods::{LateCharge, PaidRowChecksum, Period, Standing};
 use crate::purchases::{ChargeAttribution, MatchedPurchase, match_to_purchases};
 use crate::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
-use crate::state::{ChargeFilterValidity, MAX_TRACKED_CHARGES, ReconciliationFailure};
+use crate::state::{ChargeFilterValidity, ReconciliationFailure};
 use crate::tracked::{ChargeId, TrackedCharge};
 use crate::{ListFailure, ListedCharge};
 use payments::balance::is_offline_payment_method;
@@ -171,10 +171,7 @@ impl ReconciliationRound<'_> {
                 }
             }
         }
-        if self.state.tracked.len() > MAX_TRACKED_CHARGES {
-            return Err(ReconciliationFailure::TooManyCharges);
-        }
-        Ok(())
+        self.state.ensure_room_for_charges()
     }
 
     /// Notes that a list has shown a charge as it is now, so that it need not be read by its id.

@@ -8,16 +8,13 @@ use payments::policy::OperatorContext;
 /// or its payment method, such as cash, involves no provider.
 pub(super) fn mark_payments_not_queryable(case: &mut SupportCase, context: &OperatorContext) {
     for row in case.payments.iter_mut().flatten() {
-        row.coverage = row
-            .provider
-            .as_ref()
-            .filter(|name| !context.terms.contains_key(name))
-            .map(|name| {
-                if is_offline_payment_method(name.as_str()) {
-                    ProviderNotQueryableReason::OtherMethod
-                } else {
-                    ProviderNotQueryableReason::NoAdapter
-                }
-            });
+        row.coverage = match &row.provider {
+            Some(name) if context.terms.contains_key(name) => None,
+            Some(name) if is_offline_payment_method(name.as_str()) => {
+                Some(ProviderNotQueryableReason::OtherMethod)
+            }
+            None if !context.terms.is_empty() => None,
+            Some(_) | None => Some(ProviderNotQueryableReason::NoAdapter),
+        };
     }
 }

@@ -97,9 +97,13 @@ impl<'a> Purchase<'a> {
         self.unrefunded_charges().next().is_some()
     }
 
-    /// Whether a charge holds money according to a source other than a lookup.
+    pub(crate) fn has_exported_charge(&self) -> bool {
+        (self.charges.iter()).any(|charge| charge.source == ChargeSource::Export)
+    }
+
+    /// Whether a charge holds money according to a source that does not prove it.
     pub(crate) fn has_unconfirmed_charge(&self) -> bool {
-        (self.unrefunded_charges()).any(|charge| charge.source != ChargeSource::Provider)
+        (self.unrefunded_charges()).any(|charge| !charge.source.is_proof())
     }
 
     pub(crate) fn has_charge(&self, id: &ProviderRef) -> bool {
@@ -186,10 +190,19 @@ impl<'a> Purchase<'a> {
         steps.filter(|step| step.record_id().is_some_and(|id| self.keys.contains(&id)))
     }
 
-    /// Returns the keys that the provider was not asked about.
+    /// Returns the keys that the provider was not asked about, and whose money no export shows in its place.
     pub(crate) fn unasked_keys<'c>(&self, case: &'c SupportCase) -> Vec<&'c RecordId> {
         let all = case.not_asked.iter();
-        all.filter(|id| self.keys.contains(id)).collect()
+        let is_exported = |id: &RecordId| {
+            let rows = (self.payments.iter()).filter(|row| row.record_id().as_ref() == Some(id));
+            rows.filter_map(|row| row.provider_ref()).any(|stored| {
+                self.unrefunded_charges().any(|charge| {
+                    charge.source == ChargeSource::Export && charge.observed.is_known_by_id(stored)
+                })
+            })
+        };
+        all.filter(|id| self.keys.contains(id) && !is_exported(id))
+            .collect()
     }
 
     pub(crate) fn order_standing(&self, case: &SupportCase) -> Option<OrderStatusCategory> {

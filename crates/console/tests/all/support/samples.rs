@@ -432,6 +432,7 @@ fn build_incident() -> Snapshot {
         locks: monitor::locks::Locks::default(),
         readiness: None,
         storage: monitor::snapshot::StorageFaults::default(),
+        exported: Vec::new(),
         survey: None,
         details: std::sync::Arc::default(),
         db_now: at,

@@ -22,8 +22,16 @@ pub(crate) enum ChargeSource {
     Provider,
     /// A settlement report or an event shows the state, and no later lookup has confirmed it.
     Reported,
+    /// A loaded report of a provider without an adapter has the charge. That proves it, and rules out no other.
+    Export,
     /// A row stores the charge's id, and the provider was not asked.
     Database,
+}
+
+impl ChargeSource {
+    pub(super) fn is_proof(self) -> bool {
+        matches!(self, Self::Provider | Self::Export)
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -53,7 +61,17 @@ pub(super) fn read(case: &SupportCase) -> (Vec<CaseCharge<'_>>, Vec<&Webhook>) {
         None => stored(case, &ids),
     };
     settlement::apply(case, &mut ids, &mut all);
+    let exported: Vec<_> = (all.iter())
+        .filter(|(_, charge)| charge.is_in_export(case))
+        .map(|(id, charge)| (*id, charge.status()))
+        .collect();
     let loose_events = apply_events(case, &ids, &mut all);
+    for (id, status) in exported {
+        // An event that has changed the charge is newer than the export.
+        if let Some(charge) = all.get_mut(id).filter(|charge| charge.status() == status) {
+            charge.source = ChargeSource::Export;
+        }
+    }
     for (id, main) in &ids.joined {
         if let Some(charge) = all.get_mut(main)
             && !charge.observed.is_known_by_id(id)
@@ -290,5 +308,12 @@ impl CaseCharge<'_> {
         if self.status() != read.status() || self.source == ChargeSource::Database {
             self.source = ChargeSource::Reported;
         }
+    }
+
+    fn is_in_export(&self, case: &SupportCase) -> bool {
+        let provider = self.line.and_then(|line| line.provider.as_ref());
+        self.source == ChargeSource::Reported
+            && provider.is_some()
+            && case.has_only_export_of(provider)
     }
 }

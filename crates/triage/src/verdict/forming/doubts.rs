@@ -283,7 +283,7 @@ fn is_unsafe_to_refund(case: &SupportCase, purchase: &Purchase<'_>) -> bool {
     let statements = case.statements.iter();
     let stated = statements.filter_map(|stated| stated.statement.charge());
     let is_unconfirmed = purchase.unrefunded_charges().any(|charge| {
-        charge.source != ChargeSource::Provider
+        !charge.source.is_proof()
             || stated.clone().any(|id| charge.observed.is_known_by_id(id))
             || charge.looked_up.is_some_and(|row| row.warning.is_some())
             || !charge.observed.details.refund_visibility.is_shown()

@@ -283,6 +283,7 @@ impl<'a> Homes<'a> {
 
     /// Places a charge that has none of our ids by its report line, by a similar order id, or else with the only purchase.
     fn homes_without_id(&self, charge: &mut CaseCharge<'_>, only: Option<&Home>) -> BTreeSet<Home> {
+        let warning = charge.warning;
         let is_reported = charge.line.is_some() || charge.source == ChargeSource::Reported;
         if is_reported && order_text(&charge.observed).is_none() {
             charge.warning = Some("only a report or an event ties a charge to this purchase");
@@ -292,6 +293,9 @@ impl<'a> Homes<'a> {
         }
         let exact = self.homes_of(&charge.observed);
         if !exact.is_empty() {
+            if charge.source == ChargeSource::Export {
+                charge.warning = warning;
+            }
             return exact;
         }
         let similar = self.with_similar_order(&charge.observed);

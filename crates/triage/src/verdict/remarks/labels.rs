@@ -22,6 +22,7 @@ pub(crate) fn describe_charge(linked: &CaseCharge<'_>) -> String {
     let says = match linked.source {
         ChargeSource::Provider => "the provider",
         ChargeSource::Reported => "the provider's report or event",
+        ChargeSource::Export => "the provider's report",
         ChargeSource::Database => "our database only",
     };
     let belongs = linked

@@ -21,6 +21,7 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     all.extend(absence_without_proof(ticket));
     all.extend(unanswered_lookups(ticket));
     all.extend(limits_of_basis(ticket));
+    all.extend(limit_of_export(ticket));
     all.extend(uncertain_charges(ticket));
     all.extend(unmapped_rows(ticket));
     all
@@ -178,6 +179,19 @@ fn limits_of_basis(ticket: Ticket<'_, '_>) -> Vec<Remark> {
         all.push(if is_behind { remark.unsure() } else { remark });
     }
     all
+}
+
+/// An export proves the charges that it has, and says nothing about the time since.
+fn limit_of_export(ticket: Ticket<'_, '_>) -> Option<Remark> {
+    if !ticket.purchase.has_exported_charge() {
+        return None;
+    }
+    if ticket.verdict == DoubleChargeVerdict::ChargedTwice {
+        let text = "A report does not show later refunds. Check both charges at the provider before you refund one.";
+        return Some(Remark::lead(text));
+    }
+    let text = "The provider cannot be asked, and its report does not rule out a further charge or a later refund.";
+    Some(Remark::detail(text).unsure())
 }
 
 fn uncertain_charges(ticket: Ticket<'_, '_>) -> Vec<Remark> {

@@ -37,8 +37,8 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             .filter_map(|step| step_of_table(ticket, step)),
     );
     // High confidence says that our database and the provider agree on every charge, so both have to be read.
-    if case.charges.is_none() || case.payments.is_none() || ticket.purchase.has_unconfirmed_charge()
-    {
+    let is_provider_read = case.charges.is_some() || ticket.purchase.has_exported_charge();
+    if !is_provider_read || case.payments.is_none() || ticket.purchase.has_unconfirmed_charge() {
         all.push(Remark::silent().unsure());
     }
     if balance.is_acknowledged && !balance.discrepancies.is_empty() {
