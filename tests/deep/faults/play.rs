@@ -140,8 +140,11 @@ impl Player {
                     read.expect("the line");
                     let output = at.trim_end().strip_prefix("at ").unwrap_or_else(|| panic!("{at:?}: it died by itself"));
                     let (moment, name) = output.split_once(' ').expect("a moment and a name");
-                    let nth = self.seen.entry(output.to_owned()).or_default();
-                    *nth += 1;
+                    // A call that is answered at once is never under way, so its moments take the number of its start.
+                    let counted = if name.starts_with("call ") { format!("before {name}") } else { output.to_owned() };
+                    let is_new = counted == output;
+                    let nth = self.seen.entry(counted).or_default();
+                    *nth += usize::from(is_new);
                     return Next::At(Point { moment: moment.to_owned(), name: name.to_owned(), nth: *nth });
                 }
                 read = self.control.read_line(&mut ended) => return end(read, &ended),

@@ -64,6 +64,16 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/engine/src/act/session.rs",
+        "asking",
+        "a lookup, whose queries and requests are steps",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider/batch.rs",
+        "list_periods",
+        "lists the charges of periods by requests that are steps",
+    ),
+    (
         "crates/engine/src/lookup/other_providers.rs",
         "ensure_state_loaded",
         "reads the saved evidence, whose requests are steps",
@@ -272,16 +282,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/lookup/ask_provider/batch.rs",
         "add_evidence",
         "saves the evidence, which changes no payment",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/batch.rs",
-        "listing",
-        "runs steps of live reconciliation, whose requests are steps",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/other_accounts.rs",
-        "listing",
-        "runs steps of live reconciliation, whose requests are steps",
     ),
     (
         "crates/engine/src/lookup/connected.rs",

@@ -22,8 +22,8 @@ use crate::support::terminal::{
 const MOMENTS: &[(&str, Job)] = &[
     ("under-way GET head", Job::LookUp),
     ("under-way call do_adopt", Job::Resume),
-    ("before call do_evidence", Job::LookUp),
     ("before call do_adopt", Job::Resume),
+    ("before call do_evidence", Job::LookUp),
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,6 +106,9 @@ async fn ended_at(moment: &'static str, job: Job) {
         pty.wait_for("ok 0 records");
     } else {
         finish_the_oldest(&mut pty, &stuck.order);
+    }
+    // The lookup of a page is one entry, so only a resume can leave an intent open.
+    if moment == "before call do_adopt" {
         let open = shop.text("SELECT 'au_' || max(i.id) FROM unstuck.action_log i WHERE i.entry = 'intent' AND NOT EXISTS (SELECT 1 FROM unstuck.action_log o WHERE o.intent_id = i.id)").await;
         assert!(
             audit(&terminal, &["verify"]).contains(&format!("open: {open} ")),
@@ -137,7 +140,7 @@ async fn a_console_ended_in_its_terminal_is_started_again_and_finishes() {
     let moments = if Depth::asked() == Depth::Deep {
         MOMENTS
     } else {
-        &MOMENTS[..2]
+        &MOMENTS[..3]
     };
     for (moment, job) in moments {
         ended_at(moment, *job).await;

@@ -8,7 +8,7 @@ use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
 use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
-use super::{HOUR, Shop, findings, reconciler, setup};
+use super::{HOUR, Shop, findings, found, order_intent, reconciler, setup};
 use crate::support::stripe::Fault;
 
 /// Updates once, with rounds that are out of time after their first list.
@@ -70,4 +70,23 @@ async fn a_comparison_that_stays_incomplete_leaves_no_payment_out_of_a_plan() {
     assert_eq!(Box::pin(store.poll()).await.unwrap().set_aside, None);
     let backlog = store.read_backlog().await.unwrap();
     assert_eq!(backlog.unknown.value().unwrap().records.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_billing_run_of_pending_debits_is_compared() {
+    let mut shop = Shop::open().await;
+    let debits = u32::try_from(reconcile::MAX_TRACKED_CHARGES).unwrap() + 1000;
+    let rows = format!(
+        "INSERT INTO pays (cart, intent, state, made)
+         SELECT 'ord-' || n, 'pi_' || n, 'open', now() - interval '2 hours' FROM generate_series(101, {debits} + 100) n"
+    );
+    shop.ground.run(&rows).await;
+    for order in 101..debits + 101 {
+        let ago = 7200 - i64::from(order % 1800);
+        let debit = order_intent(&order.to_string(), "processing", Some(order), ago);
+        shop.stripe.add(debit);
+    }
+    shop.pay("again", Some(1), 300);
+    let findings = found(&mut shop.reconciler(), 600).await;
+    assert_eq!(findings.len(), 1, "{findings:?}");
 }
