@@ -155,7 +155,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(reconcile::MAX_TRACKED_CHARGES),
                 ),
                 (
-                    "Charges that are still pending, such as the debits of a billing run.",
+                    "Charges that are still pending, such as the debits of a billing run. From about 35,000 on, the progress is too large to be shared through the database.",
                     count(reconcile::MAX_PENDING_CHARGES),
                 ),
                 (
