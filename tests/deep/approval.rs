@@ -234,7 +234,7 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
         assert_eq!(seen.get(one), Some(&1), "{seen:?}");
     }
     // The author's two dialogs ask the provider when they open and when they are confirmed, and the approver's asks once.
-    assert_eq!(seen.get("outcome lookup found"), Some(&5), "{seen:?}");
+    assert_eq!(seen.get("event lookup found"), Some(&5), "{seen:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -163,8 +163,9 @@ async fn a_full_disk_of_the_server_refuses_the_action_and_leaves_no_intent_open(
         "SELECT string_agg(entry, ' ' ORDER BY id) FROM unstuck.action_log WHERE scope = 'acme'";
     assert_eq!(ground.text(log).await, "intent outcome");
     std::fs::rename(&aside, &notes).unwrap();
+    // The server process of the first store still has `/dev/full` open.
     std::assert_matches!(
-        act(&store, &id, RequestedAction::Note).await,
+        act(&ground.store(), &id, RequestedAction::Note).await,
         Outcome::Done { .. }
     );
     assert_eq!(

@@ -45,5 +45,5 @@ async fn a_person_at_the_real_binary_leaves_only_what_they_may() {
     let seen = shop.close().await.transactions;
     assert_eq!(seen.get("outcome adopt done"), Some(&1), "{seen:?}");
     // The operator looks the payment up, and the resume does so for its plan and before its write.
-    assert_eq!(seen.get("outcome lookup found"), Some(&3), "{seen:?}");
+    assert_eq!(seen.get("event lookup found"), Some(&3), "{seen:?}");
 }

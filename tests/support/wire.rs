@@ -106,7 +106,7 @@ async fn forward(from: &mut OwnedReadHalf, to: &mut OwnedWriteHalf, cut: &Mutex<
         let Some(bytes) = frame(from, Some(letter)).await else {
             break;
         };
-        if letter == b'B' && names_an_intent(&bytes) {
+        if letter == b'Q' && names_an_intent(&bytes) {
             let mut next = cut.lock().unwrap_or_else(PoisonError::into_inner);
             now = std::mem::replace(&mut *next, Cut::Nowhere);
         }
@@ -116,8 +116,8 @@ async fn forward(from: &mut OwnedReadHalf, to: &mut OwnedWriteHalf, cut: &Mutex<
         if to.write_all(&bytes).await.is_err() {
             break;
         }
-        // Sync ends the call: from here on the server commits it.
-        if now == Cut::AfterSending && letter == b'S' {
+        // That one message has the call and its commit.
+        if now == Cut::AfterSending {
             return now;
         }
     }

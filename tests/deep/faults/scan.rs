@@ -309,11 +309,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/group/applying.rs",
-        "join",
-        "runs calls that lead on at the same time",
-    ),
-    (
         "crates/engine/src/act/session.rs",
         "join",
         "runs calls that lead on at the same time",
@@ -682,6 +677,7 @@ fn every_await_of_an_action_can_be_stopped() {
         "awaits of an action that no test can stop (use failpoint::step): {forgotten:#?}"
     );
     // Each entry of the list is still needed.
+    let mut unused = Vec::new();
     for (file, what, why) in NO_STEPS {
         let code = &sources
             .iter()
@@ -692,8 +688,11 @@ fn every_await_of_an_action_can_be_stopped() {
             .find_iter(code)
             .filter(|hit| awaited(code, hit.start()) == *what)
             .count();
-        assert!(hits > 0, "{file} awaits no {what} any more ({why})");
+        if hits == 0 {
+            unused.push(format!("{file} awaits no {what} any more ({why})"));
+        }
     }
+    assert!(unused.is_empty(), "{unused:#?}");
 }
 
 #[test]
