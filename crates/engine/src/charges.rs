@@ -1,6 +1,6 @@
 //! Lists a provider's charges, and says what it has covered.
 //!
-//! The comparison of `check` and the lookups of tickets, plans, approvers and runs all call [`read_charges`]. Nothing here
+//! The comparison of `check` and the lookups of tickets, plans, approvers and runs all call `read_charges`. Nothing here
 //! judges a charge. `stretches` divides a long period by the shop's paid rows.
 
 mod stretches;

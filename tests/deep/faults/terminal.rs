@@ -91,18 +91,20 @@ async fn ended_at(moment: &'static str, job: Job) {
     waits
         .recv_timeout(PATIENCE)
         .expect("it comes to that moment");
+    if moment == "under-way call do_adopt" {
+        // The server gives up a call whose client has gone, so it gets the time to commit this one.
+        let succeeded = format!(
+            "SELECT count(*) FROM payments WHERE order_id = '{}' AND status = 'succeeded'",
+            stuck.order
+        );
+        shop.until(&succeeded, 1).await;
+    }
     pty.signal(Signal::SIGKILL);
     assert_ne!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
     drop(pty);
 
     let mut pty = terminal.sit();
     if moment == "under-way call do_adopt" {
-        // The server did what it had been sent; the console that was started again shows it.
-        let succeeded = format!(
-            "SELECT count(*) FROM payments WHERE order_id = '{}' AND status = 'succeeded'",
-            stuck.order
-        );
-        shop.until(&succeeded, 1).await;
         pty.wait_for("ok 0 records");
     } else {
         finish_the_oldest(&mut pty, &stuck.order);
