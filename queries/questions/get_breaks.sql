@@ -77,10 +77,10 @@ WHERE NOT EXISTS (
     WHERE lower(btrim(x.order_id, '# ')) = lower(btrim(b.order_id, '# ')) AND x.kind = 'charge' AND x.amount = b.ours_amount AND y.provider = b.provider
       AND (x.ref IS NULL OR b.ref IS NULL OR starts_with(x.ref, 'pi_') <> starts_with(b.ref, 'pi_'))
   )
-  -- Reports may overlap, so the refunds of one report have to suffice. They may have either sign, as in a ticket,
-  -- and a report with the other sign has taken the refund back.
+  -- Reports may overlap, so the refunds of one report have to suffice. A positive line may be a failed refund,
+  -- so it keeps the break open.
   WHEN b.kind = 'orphan' AND b.theirs_amount > 0 AND (
-    SELECT (min(m.amount) >= 0 OR max(m.amount) <= 0) AND max(abs(m.amount)) >= b.theirs_amount
+    SELECT max(m.amount) <= 0 AND -min(m.amount) >= b.theirs_amount
     FROM (
       SELECT sum(x.amount) AS amount
       FROM unstuck.settlement_row x JOIN unstuck.settlement_report y ON y.load_id = x.load_id AND y.withdrawal IS NULL

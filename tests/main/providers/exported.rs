@@ -100,7 +100,11 @@ async fn unrecorded_lines_are_findings_until_they_are_refunded_or_acknowledged()
     load(
         &place,
         "later.csv",
-        &["tx_a2,refund,20.00,ord_a", "tx_b2,refund,-5.00,ord_b"],
+        &[
+            "tx_a2,refund,-20.00,ord_a",
+            "tx_b2,refund,-5.00,ord_b",
+            "tx_stray,refund,7.00,",
+        ],
     );
     assert_eq!(open_items(&place), (json!(["tx_b2", "tx_stray"]), 2));
     assert_eq!(place.run(&["report", "--json"]).json()["closed"], false);

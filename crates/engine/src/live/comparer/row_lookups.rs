@@ -63,18 +63,18 @@ impl Comparer<'_, '_> {
         let mut responses = Vec::new();
         for (database, store) in stores.into_iter().enumerate() {
             let mut own = rows.clone();
-            own.retain(|one| one.database == database);
+            own.retain(|asked| asked.database == database);
             if own.is_empty() {
                 continue;
             }
             let queries: Vec<ProviderLookUpQuery> = own
                 .iter()
-                .map(|one| provider_query_for_payment_row(&one.row))
+                .map(|asked| provider_query_for_payment_row(&asked.row))
                 .collect();
             let sent = match store.translate_to_provider_ids(&queries, &links).await {
                 Ok(sent) => sent,
                 Err(error) => {
-                    let failed = |one| (one, RowLookupResponse::Failed(error.to_string()));
+                    let failed = |asked| (asked, RowLookupResponse::Failed(error.to_string()));
                     responses.extend(own.into_iter().map(failed));
                     continue;
                 }
@@ -102,7 +102,7 @@ impl Comparer<'_, '_> {
         let has_money = evidence
             .charges()
             .iter()
-            .any(|one| one.class.has_ever_moved_money());
+            .any(|charge| charge.class.has_ever_moved_money());
         match evidence.outcome {
             LookupOutcome::Unreachable { .. } if evidence.request_count() == 0 => {
                 RowLookupResponse::NotAsked
