@@ -14,6 +14,7 @@ use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
 use crate::support::team::{Team, ask};
 use crate::support::terminal::step;
+use crate::support::view::View;
 use crate::support::{PATIENCE, now};
 
 const SIZE: PtySize = PtySize {
@@ -195,8 +196,14 @@ fn ctrl_z_without_a_shell_to_return_to_changes_nothing() {
     let place = DemoFolder::new();
     let mut pty = open(&place);
     pty.press(Key::Ctrl('z'));
-    pty.wait_quiet(Duration::from_millis(300));
-    pty.press(Key::Char('2'));
+    // A key is lost if it arrives while the terminal is handed back, and nothing shows when that is over.
+    for _ in 0..30 {
+        pty.press(Key::Char('2'));
+        let is_shown = |view: &View| view.text().contains("[2 Stuck").then_some(());
+        if pty.wait_until(Duration::from_secs(1), is_shown).is_ok() {
+            break;
+        }
+    }
     pty.wait_for(r"\[2 Stuck");
     assert_taken_over(&pty);
     pty.press(Key::Char('q'));

@@ -177,7 +177,9 @@ async fn the_console_shows_the_summary_with_its_own_cause_before_it_writes_the_r
         console.wait_for("All clear");
         console.press(Key::Char('e'));
         console.wait_for("What happened +3 purchases needed attention: 3 paid");
-        shows(&console, &format!("Cause +3 payments {cause}"));
+        // Times of another day have their date, and then the line is wrapped.
+        let wrapped = cause.replace(' ', "(?s:.+?)");
+        shows(&console, &format!("Cause +3 payments {wrapped}"));
         shows(&console, r"Status +Closed\.");
         assert_eq!(written_reports(&place), [""; 0]);
         console.press(Key::Char('e'));
