@@ -187,6 +187,10 @@ fn diagnose_bad_amount(text: &str, currency: &Currency) -> AmountParseError {
     }
 }
 
+pub(super) fn is_negative(text: &str) -> bool {
+    AmountTextParts::parse(text).is_some_and(|parts| parts.is_negative)
+}
+
 /// The text of an amount, split into its negative marker, its currency sign and its digits.
 struct AmountTextParts {
     is_negative: bool,

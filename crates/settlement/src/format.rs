@@ -26,6 +26,7 @@ pub struct SettlementReportFormat {
     /// the ids.
     pub(super) ids: ColumnNames,
     pub(super) footer: FooterRequirement,
+    pub(super) signs: Signs,
     /// Reads a record below the header row.
     pub(super) read: fn(&Row<'_>) -> Result<ParsedReportRecord, String>,
     /// A phrase for error messages that names the report to load, and says where to download it.
@@ -57,6 +58,14 @@ pub const SETTLEMENT_REPORT_FORMATS: &[SettlementReportFormat] = &[
 /// The columns by which a file's header row is recognised, each with all of its names.
 #[derive(Clone, Copy)]
 pub(super) struct RequiredColumns(pub &'static [ColumnNames]);
+
+/// Whether money that leaves has a minus.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Signs {
+    Written,
+    /// A file may leave it out, as long as it does so on every line.
+    Optional,
+}
 
 impl SettlementReportFormat {
     pub(super) fn required(&self) -> RequiredColumns {

@@ -5,20 +5,23 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
-use super::amount::DecimalMarkEvidence;
+use super::amount::{DecimalMarkEvidence, is_negative};
 use super::batch::PayoutBatchTotals;
 use super::error::BadReport;
 use super::format::{
-    FooterRequirement, HeaderColumns, ReportValueFormats, Row, SettlementReportFormat,
+    FooterRequirement, HeaderColumns, ReportValueFormats, Row, SettlementReportFormat, Signs,
 };
 use super::ids::{self, IdRoundingDetector};
-use super::line::{Line, ParsedReportRecord};
+use super::line::{Line, LineKind, ParsedReportRecord};
 use super::options::{LongNumericIdPolicy, Options};
 use super::source::{self, RawReportRecord, RecordTerminator};
 use super::sums::{AmountColumnTotals, is_totals_row};
 use super::table::{self, ColumnAlignmentCheck};
 use super::time::ReportDateParser;
 use payments::money::{Money, Totals};
+
+/// The columns that may have the amount in a format with optional signs.
+const AMOUNT_COLUMNS: &[&str] = &["amount", "amount_minor"];
 
 /// The totals of a whole report.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -52,6 +55,8 @@ pub struct SettlementReportFile {
     format: &'static SettlementReportFormat,
     options: Options,
     notation: ReportValueFormats,
+    /// It is `Optional` only if the file has made use of that.
+    signs: Signs,
 }
 
 impl SettlementReportFile {
@@ -70,7 +75,13 @@ impl SettlementReportFile {
             other_types: options.other_types.clone(),
         };
         let mut rounding = IdRoundingDetector::default();
+        let mut signs = format.signs;
         table::read_data_rows(file, format, options, &mut |columns, record| {
+            if signs == Signs::Optional
+                && is_negative(columns.first_non_empty_field(&record.fields, AMOUNT_COLUMNS))
+            {
+                signs = Signs::Written;
+            }
             if notation.decimals == DecimalMarkEvidence::Unknown && record.delimiter == Some(',') {
                 notation.decimals = DecimalMarkEvidence::CommaSeparated;
             }
@@ -99,6 +110,7 @@ impl SettlementReportFile {
             format,
             options: options.clone(),
             notation,
+            signs,
         })
     }
 
@@ -217,6 +229,11 @@ impl ReportLineReader<'_> {
         self.sums.add_row_amounts(format, row);
         self.summary.lines = self.summary.lines.saturating_add(1);
         self.summary.all.add(&line.money);
+        if self.report.signs == Signs::Optional
+            && matches!(line.kind, LineKind::Refund | LineKind::Chargeback)
+        {
+            line.money.minor = -line.money.minor;
+        }
         Ok(line)
     }
 

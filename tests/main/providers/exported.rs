@@ -127,6 +127,13 @@ async fn unrecorded_lines_are_findings_until_they_are_refunded_or_acknowledged()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_file_without_signs_ends_the_findings_that_it_refunds() {
+    let (_shop, place) = shop_with_export().await;
+    load(&place, "later.csv", &["tx_a2,refund,20.00,ord_a"]);
+    assert_eq!(open_items(&place), (json!(["tx_b2", "tx_stray"]), 2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_export_proves_its_charges_and_rules_out_no_other() {
     let (mut shop, place) = shop_with_export().await;
     assert_answer(

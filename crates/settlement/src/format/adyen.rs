@@ -3,7 +3,7 @@
 //! zero with its payout.
 
 use super::row::TransactionTypeTable;
-use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat};
+use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat, Signs};
 use crate::line::{
     Line, LineKind, LineRoleInPayoutBatch, ParsedReportRecord, PartialChargeKind,
     PayoutContribution,
@@ -44,6 +44,7 @@ pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     times: &["Creation Date"],
     ids: &["Psp Reference", "Modification Reference"],
     footer: FooterRequirement::None,
+    signs: Signs::Written,
     read: parse_adyen_row,
     wanted: "Adyen's settlement details report: Customer Area, Reports, Settlement details",
 };

@@ -4,7 +4,8 @@
 //! its currency.
 
 use super::{
-    AmountColumn, FooterRequirement, Row, SettlementReportFormat, normalize_column_or_type_name,
+    AmountColumn, FooterRequirement, Row, SettlementReportFormat, Signs,
+    normalize_column_or_type_name,
 };
 use crate::amount::parse_minor_amount;
 use crate::line::{Line, LineKind, ParsedReportRecord};
@@ -25,6 +26,7 @@ pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     times: TIME_COLUMNS,
     ids: &["ref", "alias", "movement"],
     footer: FooterRequirement::None,
+    signs: Signs::Optional,
     read: parse_generic_row,
     wanted: "a table with the columns ref, type, amount, currency and at",
 };

@@ -1,7 +1,7 @@
 //! PayPal's settlement report (STL). The first field of a record gives its type. Amounts are
 //! unsigned minor units, and another column says debit or credit.
 
-use super::{FooterRequirement, Row, SettlementReportFormat};
+use super::{FooterRequirement, Row, SettlementReportFormat, Signs};
 use crate::amount;
 use crate::line::{Line, LineKind, ParsedReportRecord, PartialChargeKind};
 use payments::money::Money;
@@ -20,6 +20,7 @@ pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     times: &["Transaction Initiation Date"],
     ids: &["Transaction ID", "PayPal Reference ID"],
     footer: FooterRequirement::Required,
+    signs: Signs::Written,
     read: parse_paypal_row,
     wanted: "PayPal's settlement report (STL): Reports, Settlement, in the business account, or the folder \
              ppreports/outgoing on its SFTP server",

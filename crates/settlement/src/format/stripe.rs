@@ -3,7 +3,7 @@
 //! does not say.
 
 use super::row::TransactionTypeTable;
-use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat};
+use super::{AmountColumn, FooterRequirement, Row, SettlementReportFormat, Signs};
 use crate::line::{
     Line, LineKind, LineRoleInPayoutBatch, ParsedReportRecord, PartialChargeKind,
     PayoutContribution,
@@ -42,6 +42,7 @@ pub(super) const FORMAT: SettlementReportFormat = SettlementReportFormat {
     // Stripe's ids have letters, so no spreadsheet takes them for numbers.
     ids: &[],
     footer: FooterRequirement::None,
+    signs: Signs::Written,
     read: parse_stripe_row,
     wanted: "Stripe's itemised payout reconciliation or balance report: Dashboard, Reports, Download, Itemized; \
              with the columns charge_id, payment_intent_id and your order's metadata",
