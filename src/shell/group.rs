@@ -183,7 +183,7 @@ impl BulkPaymentTaskRunner {
     }
 
     async fn plan_chosen(&self, session: &OperatorSession, ids: &[RecordId]) -> BulkTaskResponse {
-        let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE).followed_by_run();
+        let mut planning = PlanningJob::new(session, ids, PLAN_STORAGE);
         if self
             .look_up_all(session, &mut planning, ids.len())
             .await

@@ -9,8 +9,8 @@ mod ownership;
 use std::sync::Arc;
 
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::lookup::ask_provider::ask_provider_about_payments;
-use engine::lookup::mode::LookupMode;
+use engine::lookup::LookupPurpose;
+use engine::lookup::ask_provider::{ProviderRole, ask_provider_about_payments};
 use engine::service_store::ServiceStore;
 use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
@@ -129,7 +129,8 @@ impl Shop {
             &self.store,
             &ProviderAccountContext::new(setup),
             &[query],
-            LookupMode::FRESH,
+            LookupPurpose::Proof,
+            ProviderRole::Named,
         )
         .await
         .remove(0)

@@ -25,7 +25,7 @@ use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{
     AccountCharge, ChargeItems, EndedFinding, LiveReconciliationSettings, ProviderChargeCache,
-    ReconciliationFinding, ReconciliationState, merge_touching_windows,
+    ReconciliationFinding, ReconciliationState,
 };
 
 use crate::clock;
@@ -35,7 +35,7 @@ use repeats::RecentPurchases;
 use request_keys::RecentTies;
 use storage::ReconciliationStorage;
 
-/// Fewer payments than this are looked up one by one.
+/// From this number of payments on, a further list for all of them costs less than a request for each.
 pub(crate) const MIN_PAYMENTS_TO_SHARE: usize = 10;
 
 pub(crate) const CONCURRENT_READS: usize = 8;
@@ -95,8 +95,6 @@ struct SharedState {
     /// state.
     added: Option<ProviderChargeCache>,
     is_loaded: bool,
-    /// The periods of a busy shop whose payments this process has found by shared searches.
-    searched_periods: Vec<TimeWindow>,
     /// The connected accounts on which this process has found charges that it was asked about, by each of their ids.
     found_on: BTreeMap<ProviderRef, ProviderAccount>,
     /// The ids for which this process has asked the connected accounts in vain.
@@ -166,7 +164,6 @@ impl ProviderAccountContext {
                 state: ReconciliationState::new(&scope),
                 added: None,
                 is_loaded: false,
-                searched_periods: Vec::new(),
                 found_on: BTreeMap::new(),
                 not_found: BTreeSet::new(),
             }),
@@ -269,16 +266,6 @@ impl ProviderAccountContext {
         self.lock().state.adopt_account_list(read, now);
     }
 
-    /// Returns the saved charges with these ids that no paid row records.
-    pub(crate) fn saved_charges(&self, ids: &[&ProviderRef]) -> Vec<ObservedCharge> {
-        let shared = self.lock();
-        let saved = shared.state.cached_provider_charges();
-        ids.iter()
-            .filter_map(|id| saved.unrecorded_charge(id))
-            .cloned()
-            .collect()
-    }
-
     pub(crate) fn refunded_charges_without_paid_row(
         &self,
         period: TimeWindow,
@@ -293,15 +280,6 @@ impl ProviderAccountContext {
     pub(crate) fn may_know_abandoned(&self, open_payments: usize, least: usize) -> bool {
         let state = &self.lock().state;
         state.has_position() && open_payments > state.findings().count() + least
-    }
-
-    pub(crate) fn searched_periods(&self) -> Vec<TimeWindow> {
-        self.lock().searched_periods.clone()
-    }
-
-    pub(crate) fn note_searched_periods(&self, periods: Vec<TimeWindow>) {
-        let known = &mut self.lock().searched_periods;
-        *known = merge_touching_windows(known.drain(..).chain(periods));
     }
 
     fn lock(&self) -> MutexGuard<'_, SharedState> {

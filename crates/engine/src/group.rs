@@ -12,7 +12,7 @@ mod left_out;
 mod lookups;
 mod planning;
 
-use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
+use crate::lookup::LookupPurpose;
 use payments::resume::ResumeKind;
 
 pub use applying::{
@@ -20,20 +20,17 @@ pub use applying::{
 };
 pub use approving::BulkApprovalJob;
 pub use backlog::{BacklogJob, BacklogNotes, Comparison, MAX_ABANDONED_TO_ASK_ABOUT, Need};
-pub use guard::saved_plan::SMALL_PLAN_MAX_STEPS;
 pub(crate) use lookups::LookupJob;
 pub use planning::{BulkProposals, PlanningJob, ProofPause};
 
 /// The number of payments of a bulk plan that are resumed or approved in one batch.
 pub const BATCH_SIZE: usize = 100;
 
-/// Returns how fresh the provider lookups must be when a plan with these steps is approved or run.
-fn lookup_mode_for_steps(
-    mut steps: impl ExactSizeIterator<Item = ResumeKind>,
-) -> LookupMode<'static> {
-    if steps.len() > SMALL_PLAN_MAX_STEPS && steps.all(ResumeKind::records_a_charge) {
-        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan)
+/// Returns how the payments of a plan with these steps are looked up when it is approved or run.
+fn purpose_of_steps(mut steps: impl Iterator<Item = ResumeKind>) -> LookupPurpose {
+    if steps.any(ResumeKind::records_a_charge) {
+        LookupPurpose::Run
     } else {
-        LookupMode::FRESH
+        LookupPurpose::Proof
     }
 }

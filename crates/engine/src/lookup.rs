@@ -7,7 +7,6 @@
 pub mod ask_provider;
 pub(crate) mod connected;
 mod listing;
-pub mod mode;
 pub(crate) mod other_providers;
 pub(crate) mod other_purchases;
 pub(crate) mod paid_siblings;
@@ -19,10 +18,9 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use crate::account::missed_event::{FinishedLookup, add_events};
-use crate::account::{ProviderAccountContext, repeats};
+use crate::account::{EvidenceFreshness, ProviderAccountContext, repeats};
 use crate::clock;
-use crate::lookup::ask_provider::ask_provider_about_payments;
-use crate::lookup::mode::{LookupMode, LookupPurpose};
+use crate::lookup::ask_provider::{ProviderRole, ask_provider_about_payments};
 use crate::lookup::other_providers::ask_other_providers;
 use crate::lookup::paid_siblings::add_charges_of_paid_siblings;
 use crate::service_store::ServiceStore;
@@ -32,6 +30,40 @@ use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::ProviderLookUpQuery;
 use payments::time::Seconds;
+
+/// What a lookup is for. That decides whether saved evidence may answer it, and how much is asked about each payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LookupPurpose {
+    /// A page or a ticket, which shows every attempt and every checkout that can still be paid.
+    Ticket,
+    /// The same before a change, such as one that rests on finding no charge.
+    Proof,
+    /// A plan or a report, for which a payment's one paid charge is enough.
+    Plan,
+    /// The same before a change. This is the lookup of an approver, and of a run.
+    Run,
+    /// Payments that the service finished, perhaps weeks ago. Once a paid charge is found, the weeks since are not
+    /// listed, which a resume at the time would not have had to do either.
+    Rehearsal,
+}
+
+impl LookupPurpose {
+    pub(crate) fn freshness(self) -> EvidenceFreshness {
+        match self {
+            Self::Ticket | Self::Plan => EvidenceFreshness::Saved,
+            Self::Proof | Self::Run | Self::Rehearsal => EvidenceFreshness::Fresh,
+        }
+    }
+
+    /// Whether a change may be made or approved on this lookup.
+    fn is_fresh(self) -> bool {
+        self.freshness() == EvidenceFreshness::Fresh
+    }
+
+    fn is_for_plan(self) -> bool {
+        matches!(self, Self::Plan | Self::Run)
+    }
+}
 
 /// The reason why a provider lookup could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -128,7 +160,7 @@ pub async fn look_up_payments(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     requests: Vec<LookupRequest<'_>>,
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
 ) -> Vec<Result<Evidence, LookupError>> {
     let mut results = Vec::with_capacity(requests.len());
     let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
@@ -139,8 +171,9 @@ pub async fn look_up_payments(
             })
             .unzip();
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> =
-            Box::pin(look_up_at_provider(store, provider, providers, own, mode));
+        let asking: BoxFuture<'_, _> = Box::pin(look_up_at_provider(
+            store, provider, providers, own, purpose,
+        ));
         let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
@@ -160,14 +193,14 @@ pub async fn look_up_idempotency_records(
     providers: &[Arc<ProviderAccountContext>],
     operator: &Operator,
     mut records: Vec<RecordWithHistory>,
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
 ) -> Vec<RecordWithLookup> {
     let elapsed = clock::stopwatch();
     let requests = records
         .iter_mut()
         .map(|record| LookupRequest::for_idempotency_record(store, record, operator))
         .collect();
-    let results = look_up_payments(store, providers, requests, mode).await;
+    let results = look_up_payments(store, providers, requests, purpose).await;
     // A lookup must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
     let advance = |(mut record, evidence): (RecordWithHistory, _)| {
@@ -212,17 +245,16 @@ async fn look_up_at_provider(
     account: &ProviderAccountContext,
     providers: &[Arc<ProviderAccountContext>],
     mut requests: Vec<LookupRequest<'_>>,
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
 ) -> Vec<Evidence> {
     let queries: Vec<ProviderLookUpQuery> = requests
         .iter()
         .map(|request| request.query.clone())
         .collect();
-    let mut results = ask_provider_about_payments(store, account, &queries, mode).await;
+    let mut results =
+        ask_provider_about_payments(store, account, &queries, purpose, ProviderRole::Named).await;
     let firsts = pair_results_with_records(&mut requests, &mut results);
-    // What was read ahead is used only once.
-    let again = LookupMode::new(mode.freshness, mode.purpose);
-    repeat_with_new_ids(store, account, firsts, again).await;
+    repeat_with_new_ids(store, account, firsts, purpose).await;
     let provider = account.provider();
     for (request, evidence) in requests.iter().zip(&mut results) {
         if let Some(record) = &request.record {
@@ -244,7 +276,7 @@ async fn look_up_at_provider(
         })
         .collect();
     let both = queries.iter().zip(&mut results).collect();
-    Box::pin(ask_other_providers(store, providers, both, mode)).await;
+    Box::pin(ask_other_providers(store, providers, both, purpose)).await;
     let mut lookups = Vec::new();
     for (record, evidence) in pair_results_with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&record.detail);
@@ -254,7 +286,7 @@ async fn look_up_at_provider(
             evidence,
         });
     }
-    if mode.purpose != LookupPurpose::Rehearsal {
+    if purpose != LookupPurpose::Rehearsal {
         Box::pin(repeats::note_repeats(store, account, &mut lookups)).await;
     }
     Box::pin(add_events(store, provider, lookups)).await;
@@ -278,14 +310,15 @@ async fn repeat_with_new_ids(
     store: &ServiceStore,
     account: &ProviderAccountContext,
     all: Vec<LookupInProgress<'_>>,
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
 ) {
     let mut repeated = reread_payments_with_new_ids(store, all).await;
     let queries: Vec<ProviderLookUpQuery> = repeated
         .iter()
         .map(|(record, first)| provider_query_for_record(store, record, &first.operator))
         .collect();
-    let results = ask_provider_about_payments(store, account, &queries, mode).await;
+    let results =
+        ask_provider_about_payments(store, account, &queries, purpose, ProviderRole::Named).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
             let why = format!("a second request gave: {}", second.outcome.as_str());

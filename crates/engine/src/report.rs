@@ -28,8 +28,8 @@ use reconcile::{EndedFinding, ReconciliationFinding};
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError};
 use crate::group::LookupJob;
+use crate::lookup::LookupPurpose;
 use crate::lookup::RecordWithLookup;
-use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use guard::action::LoggedAction;
 use monitor::remark::Remark;
 
@@ -439,8 +439,8 @@ async fn add_looked_up_payments(
     let mut payments = known
         .filter_map(|known| known.record.shared_payment())
         .collect();
-    let mode = LookupMode::new(EvidenceFreshness::Saved, LookupPurpose::Report);
-    let mut job = LookupJob::new(session, LookupStorage::Memory, mode);
+    let mut job = LookupJob::new(session, LookupStorage::Memory, LookupPurpose::Plan);
+    job.follows_new_links = true;
     job.queue(Vec::from_iter(ids));
     while let Some(batch) = Box::pin(job.next_batch()).await {
         let mut current = Vec::new();

@@ -50,9 +50,6 @@ pub use webhooks::{UnwantedRetry, WebhookNotes};
 /// The maximum number of steps in one plan.
 pub const MAX_PLAN_STEPS: usize = 10_000;
 
-/// In a plan of up to this many payments, the provider is asked once more before every change.
-pub const SMALL_PLAN_MAX_STEPS: usize = 10;
-
 /// The number of hexadecimal digits in a plan's id.
 const PLAN_ID_HEX_DIGITS: usize = 16;
 
@@ -241,23 +238,6 @@ impl SavedPlanStep {
 
     pub fn resends_webhook(&self) -> bool {
         crate::plan::planned_resend(&self.promises).is_some()
-    }
-
-    /// Returns the charge with which this step marks its payment as paid, unless it is a correction, is stated or runs a command.
-    pub fn plainly_adopted_charge(&self) -> Option<&payments::ids::ProviderRef> {
-        if self.kind() != NextStep::Resume(ResumeKind::Adopt)
-            || self.statement().is_some()
-            || crate::plan::planned_external_command(&self.promises).is_some()
-        {
-            return None;
-        }
-        self.promises.iter().find_map(|line| {
-            if let PlanLine::NoCharge { provider_ref, .. } = line {
-                Some(provider_ref)
-            } else {
-                None
-            }
-        })
     }
 }
 

@@ -30,6 +30,9 @@ pub struct ProviderLookUpQuery {
     /// Whether another payment of the order is paid, so that its charge has to be read too.
     #[serde(default)]
     pub has_paid_sibling: bool,
+    /// The number of the order's other payments, any of which may have a checkout that can still be paid.
+    #[serde(skip)]
+    pub siblings: usize,
     /// Whether only the key that made a charge shows it to be this record's, whatever else the charge names.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_request_key: bool,

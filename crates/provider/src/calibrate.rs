@@ -18,7 +18,8 @@ use payments::evidence::{
 };
 use payments::ids::ProviderRef;
 use payments::links::{ChargeFieldLinks, ChargeLinkColumn};
-use payments::query::ProviderLookUpQuery;
+use payments::query::{ProviderLookUpQuery, TimeWindow};
+use payments::time::Seconds;
 
 use crate::adapter::object::PARENT_JSON_FIELD;
 use crate::adapter::template::LookupIdKind;
@@ -26,10 +27,13 @@ use crate::adapter::{Adapter, LookupDefinition, LookupResponseShape};
 use crate::clock;
 use crate::http::HttpProvider;
 use crate::inspect::WrapperObjectsToFetch;
-use crate::lookup::ask::LookupRequestLog;
+use crate::lookup::ask::{ListedSamples, LookupRequestLog};
 
 /// The number of sampled paid payments that calibration also looks up without their stored charge id.
 const SAMPLES_CHECKED_WITHOUT_CHARGE_ID: usize = 2;
+
+/// How long before its row was written, or after it last changed, the charge of a sample is expected.
+const SAMPLE_MARGIN: Seconds = Seconds(60);
 
 /// The mode, live or test, that charges are expected to be in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -169,12 +173,14 @@ impl HttpProvider {
         rows: impl IntoIterator<Item = &'r PaidPaymentSample>,
         adapter: &Adapter,
     ) -> (Vec<KnownPaidPaymentLookup<'r>>, Vec<LookupTraceEntry>) {
+        let rows: Vec<&PaidPaymentSample> = rows.into_iter().collect();
+        let listed = &Box::pin(self.list_samples(&rows, adapter)).await;
         let mut probing = Vec::new();
         for row in rows {
             probing.push(async move {
                 let mut steps = Vec::new();
                 let answer = self
-                    .look_up_paid_sample_payment(row, adapter, &mut steps)
+                    .look_up_paid_sample_payment(row, adapter, listed, &mut steps)
                     .await;
                 (KnownPaidPaymentLookup { row, answer }, steps)
             });
@@ -191,10 +197,33 @@ impl HttpProvider {
         (probes, steps)
     }
 
+    async fn list_samples(&self, rows: &[&PaidPaymentSample], adapter: &Adapter) -> ListedSamples {
+        let (mut ids, mut times) = (Vec::new(), Vec::new());
+        for row in rows.iter().filter(|row| row.account.is_none()) {
+            if let Some(id) = &row.provider_ref
+                && adapter.object_kind_for_id(id).name.is_empty()
+            {
+                ids.push(id);
+                times.extend([row.created_at, row.changed_at]);
+            }
+        }
+        // A single charge is read as quickly by its id.
+        let (Some(from), Some(to), 2..) = (times.iter().min(), times.iter().max(), ids.len())
+        else {
+            return ListedSamples::default();
+        };
+        let period = TimeWindow {
+            from: SAMPLE_MARGIN.before(*from),
+            to: SAMPLE_MARGIN.after(*to),
+        };
+        self.runner(&[], adapter).list_samples(&ids, period).await
+    }
+
     async fn look_up_paid_sample_payment(
         &self,
         row: &PaidPaymentSample,
         adapter: &Adapter,
+        listed: &ListedSamples,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
         let stored = if adapter.has_lookup_by_id() {
@@ -203,7 +232,9 @@ impl HttpProvider {
             None
         };
         if let Some(id) = stored {
-            let answer = self.look_up_sample_by_charge_id(row, id, steps).await;
+            let answer = self
+                .look_up_sample_by_charge_id(row, id, listed, steps)
+                .await;
             if answer != PaidRowLookupOutcome::Missing {
                 return answer;
             }
@@ -241,13 +272,13 @@ impl HttpProvider {
             (None, ..) => PaidRowLookupOutcome::AnotherCharge,
             // The checkout cannot be read, but its payment names it.
             (Some(_), Some(charge), _) => {
-                self.look_up_sample_by_charge_id(row, &charge.provider_ref, steps)
+                self.look_up_sample_by_charge_id(row, &charge.provider_ref, listed, steps)
                     .await
             }
             (Some(_), None, None) => PaidRowLookupOutcome::Missing,
             (Some(_), None, Some(why)) => match charges.iter().find(|charge| is_linked(charge)) {
                 Some(charge) => {
-                    self.look_up_sample_by_charge_id(row, &charge.provider_ref, steps)
+                    self.look_up_sample_by_charge_id(row, &charge.provider_ref, listed, steps)
                         .await
                 }
                 None => PaidRowLookupOutcome::OtherKindOfId(why),
@@ -259,10 +290,16 @@ impl HttpProvider {
         &self,
         row: &PaidPaymentSample,
         id: &ProviderRef,
+        listed: &ListedSamples,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> PaidRowLookupOutcome {
-        let found =
-            self.inspect_with_wrappers(id, row.account.as_ref(), WrapperObjectsToFetch::All, steps);
+        let found = self.inspect_with_wrappers(
+            id,
+            row.account.as_ref(),
+            WrapperObjectsToFetch::All,
+            listed,
+            steps,
+        );
         match found.await {
             Ok(Some(inspected)) => PaidRowLookupOutcome::Found(Box::new(inspected)),
             Ok(None) => PaidRowLookupOutcome::Missing,

@@ -149,7 +149,6 @@ impl HttpProvider {
             return vec![self.look_up_payment(only, &mut runner).await];
         }
         Box::pin(runner.prefetch_shared_lists()).await;
-        runner.take_known_charges_from_lists();
         self.look_up_concurrently(queries, &runner).await
     }
 
@@ -207,7 +206,6 @@ impl HttpProvider {
         let adapter = self.adapter_with_detected_id_fields();
         let mut runner = self.runner(queries, &adapter);
         runner.attempt_period = AttemptPeriodListing::Skip;
-        Box::pin(runner.prefetch_known_charges()).await;
         let replies = self.look_up_concurrently(queries, &runner).await;
         replies.into_iter().map(|reply| reply.evidence).collect()
     }

@@ -12,7 +12,7 @@ use reconcile::ListRefusal;
 use crate::adapter::object::ProviderObjectKind;
 use crate::clock;
 use crate::http::HttpProvider;
-use crate::lookup::ask::{Completeness, LookupRunner, no_response};
+use crate::lookup::ask::{Completeness, ListedSamples, LookupRunner, no_response};
 use crate::lookup::reply::KeyReadPermission;
 use crate::response::checkout;
 
@@ -24,7 +24,13 @@ impl HttpProvider {
         account: Option<&ProviderAccount>,
     ) -> Result<Option<InspectedCharge>, String> {
         let found = self
-            .inspect_with_wrappers(id, account, WrapperObjectsToFetch::Used, &mut Vec::new())
+            .inspect_with_wrappers(
+                id,
+                account,
+                WrapperObjectsToFetch::Used,
+                &ListedSamples::default(),
+                &mut Vec::new(),
+            )
             .await?;
         if let Some(location) = found.as_ref().and_then(|one| one.location.as_ref()) {
             self.add_location(location);
@@ -47,7 +53,13 @@ impl HttpProvider {
         account: Option<&ProviderAccount>,
     ) -> Result<Option<i64>, String> {
         let found = self
-            .inspect_with_wrappers(id, account, WrapperObjectsToFetch::All, &mut Vec::new())
+            .inspect_with_wrappers(
+                id,
+                account,
+                WrapperObjectsToFetch::All,
+                &ListedSamples::default(),
+                &mut Vec::new(),
+            )
             .await?;
         Ok(found.and_then(|found| found.charge.details.subtotal))
     }
@@ -57,6 +69,7 @@ impl HttpProvider {
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
         wrappers: WrapperObjectsToFetch,
+        samples: &ListedSamples,
         steps: &mut Vec<LookupTraceEntry>,
     ) -> Result<Option<InspectedCharge>, String> {
         let adapter = self.adapter_with_detected_id_fields();
@@ -68,7 +81,7 @@ impl HttpProvider {
             };
         let mut runner = self.runner(&[], &adapter);
         runner.account = account.cloned();
-        let found = read_charge_and_enclosing_objects(&mut runner, id, &wrappers, steps)
+        let found = read_charge_and_enclosing_objects(&mut runner, id, &wrappers, samples, steps)
             .boxed()
             .await;
         found.map_err(Completeness::into_reason)
@@ -133,9 +146,14 @@ async fn read_charge_and_enclosing_objects(
     runner: &mut LookupRunner<'_>,
     id: &ProviderRef,
     wrappers: &[&ProviderObjectKind],
+    samples: &ListedSamples,
     steps: &mut Vec<LookupTraceEntry>,
 ) -> Result<Option<InspectedCharge>, Completeness> {
-    let Some(first) = runner.fetch_by_id(id, steps).await? else {
+    let first = match runner.take_sample(samples, id) {
+        Some(listed) => Some(listed),
+        None => runner.fetch_by_id(id, steps).await?,
+    };
+    let Some(first) = first else {
         return Ok(None);
     };
     let object = first.object.clone();

@@ -215,19 +215,18 @@ impl ProviderChargeCache {
             let known = self.open.get(id);
             known.is_none_or(|known| known.charge.class != charge.charge.class)
         };
-        let is_long = |one: &ListedChargePeriod| {
-            MIN_NEW_TIME_SPAN_TO_SAVE.after(one.window.from) < one.window.to
+        let adds_time = |(account, periods): (&String, &ListedChargePeriods)| {
+            let known = self.listed.get(account).cloned().unwrap_or_default();
+            (periods.iter())
+                .flat_map(|period| known.uncovered_parts_of_window(period.window, |_| true))
+                .any(|gap| MIN_NEW_TIME_SPAN_TO_SAVE.after(gap.from) < gap.to)
         };
         let is_due = |(question, new): (&ChargeQueryMethod, &LastSuccessfulCalibration)| {
             let known = self.calibrated.get(question);
             known.is_none_or(|known| MIN_NEW_TIME_SPAN_TO_SAVE.after(known.at) < new.at)
         };
         more.open.iter().any(is_new)
-            || more
-                .listed
-                .values()
-                .flat_map(ListedChargePeriods::iter)
-                .any(is_long)
+            || more.listed.iter().any(adds_time)
             || more.calibrated.iter().any(is_due)
     }
 
@@ -322,13 +321,6 @@ impl ProviderChargeCache {
 
     pub(super) fn has_charge(&self, id: &ProviderRef) -> bool {
         self.open.contains_key(id)
-    }
-
-    pub fn unrecorded_charge(
-        &self,
-        id: &ProviderRef,
-    ) -> Option<&payments::evidence::ObservedCharge> {
-        Some(&self.open.get(id)?.charge)
     }
 
     /// Returns the refunded charges since `from` that no row stores or may belong to.

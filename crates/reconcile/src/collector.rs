@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::charge_evidence::{ChargeQueryMethod, ProviderChargeCache};
 use crate::coverage::CoveredTimeIntervals;
-use crate::list_check::{ListCompletenessCheck, ListedChargeIds};
+use crate::list_check::{ListCompletenessCheck, ListedChargeIds, charge_id_and_aliases};
 use crate::listed::ListedCharge;
 use crate::purchases::{ChargeAttribution, match_to_purchases};
 use crate::rows::{DatabaseRowMatches, PaymentRow, RowMatchStrength};
@@ -25,6 +25,9 @@ pub struct ChargeCollector<'s> {
     account: Option<ProviderAccount>,
     now: Instant,
     collected: ProviderChargeCache,
+    /// The collected charges with their payers, which the cache leaves out, and the charges with one of `wanted`.
+    whole: Vec<ObservedCharge>,
+    wanted: BTreeSet<ProviderRef>,
     ids: ListedChargeIds,
     /// The periods that were listed on `account`.
     own_times: CoveredTimeIntervals,
@@ -47,12 +50,19 @@ impl<'s> ChargeCollector<'s> {
             account,
             now,
             collected: ProviderChargeCache::default(),
+            whole: Vec::new(),
+            wanted: BTreeSet::new(),
             ids: ListedChargeIds::default(),
             own_times: CoveredTimeIntervals::default(),
             matched: BTreeSet::new(),
             unlisted_ids: Vec::new(),
             check: ListCompletenessCheck::default(),
         }
+    }
+
+    /// Has these charges returned too, although paid rows may record them.
+    pub fn keep_whole(&mut self, ids: BTreeSet<ProviderRef>) {
+        self.wanted = ids;
     }
 
     pub fn account(&self) -> Option<&ProviderAccount> {
@@ -78,9 +88,14 @@ impl<'s> ChargeCollector<'s> {
             }
             let is_wanted = listed.charge.passes(&self.scope.filter, &listed.fields)
                 && self.is_platform_sale(&listed);
-            let mut charge = TrackedCharge::new(listed.charge, listed.account, self.now);
+            let mut charge = TrackedCharge::new(listed.charge.clone(), listed.account, self.now);
             charge.is_filtered = !is_wanted;
             self.collected.keep_or_remove_charge(&charge, &owner);
+            if self.collected.has_charge(charge.id())
+                || charge_id_and_aliases(&listed.charge).any(|id| self.wanted.contains(id))
+            {
+                self.whole.push(listed.charge);
+            }
         }
     }
 
@@ -125,9 +140,11 @@ impl<'s> ChargeCollector<'s> {
     }
 
     /// Fails if the lists lack a charge that is known to exist.
-    pub fn finish(mut self) -> Result<ProviderChargeCache, ReconciliationFailure> {
+    pub fn finish(
+        mut self,
+    ) -> Result<(ProviderChargeCache, Vec<ObservedCharge>), ReconciliationFailure> {
         let capabilities = self.scope.capabilities;
         (self.check).check(capabilities, Instant::MIN_UTC, &self.own_times, &self.ids);
-        (self.check.failure(&self.scope.provider)).map_or(Ok(self.collected), Err)
+        (self.check.failure(&self.scope.provider)).map_or(Ok((self.collected, self.whole)), Err)
     }
 }

@@ -259,7 +259,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "a read for a refund sheet, which is no action",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/shared/lists.rs",
+        "crates/engine/src/lookup/ask_provider/periods.rs",
         "finish_needs_whole_charge",
         "reads the mapping, which changes nothing",
     ),
@@ -299,39 +299,9 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/provider/src/lookup/ask/prefetch.rs",
-        "collect",
-        "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/shared/fresh_list.rs",
-        "concat",
-        "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/act/session.rs",
-        "join",
-        "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/act/session.rs",
-        "reading",
-        "reads rows by queries that are steps",
-    ),
-    (
-        "crates/engine/src/group/applying/ahead.rs",
-        "join_all",
-        "runs calls that lead on at the same time",
-    ),
-    (
         "crates/engine/src/group/approving.rs",
         "join",
         "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/group/lookups.rs",
-        "reading",
-        "reads rows by queries that are steps",
     ),
     (
         "crates/engine/src/group/lookups.rs",
@@ -339,28 +309,13 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "the watched lookups, whose requests are steps",
     ),
     (
-        "crates/engine/src/group/applying/ahead.rs",
-        "work",
-        "the lookups or the changes of a batch, whose requests are steps",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/shared/lists.rs",
-        "join",
-        "runs calls that lead on at the same time",
-    ),
-    (
         "crates/provider/src/lookup/ask/listing.rs",
         "try_join_all",
         "runs calls that lead on at the same time",
     ),
     (
-        "crates/engine/src/lookup/ask_provider/shared/ahead.rs",
+        "crates/provider/src/lookup/ask/samples.rs",
         "join",
-        "runs calls that lead on at the same time",
-    ),
-    (
-        "crates/engine/src/lookup/ask_provider/shared/searches.rs",
-        "join3",
         "runs calls that lead on at the same time",
     ),
     (

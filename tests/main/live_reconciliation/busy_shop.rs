@@ -1,4 +1,4 @@
-//! In a shop that is too busy to be listed, a large plan only searches, and its run makes the checks.
+//! In a shop that is too busy to be listed, a plan and its run search, and list only the newest charges.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -62,18 +62,6 @@ fn count_planned(plan: &Value) -> usize {
     steps.filter(|step| step["planned"] == true).count()
 }
 
-fn count_left_to_run(plan: &Value) -> usize {
-    let steps = plan["steps"].as_array().unwrap().iter();
-    steps
-        .filter(|step| {
-            step["detail"]
-                .as_str()
-                .unwrap()
-                .contains("The run will check for a second charge")
-        })
-        .count()
-}
-
 impl Shop {
     /// Adds a payment with the number of its order, and a charge that names both.
     pub(super) async fn charge_row(&mut self, order: u32, stored: &str, state: &str, ago: i64) {
@@ -102,26 +90,17 @@ impl Shop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plan_takes_one_search_for_ten_payments_and_says_what_the_run_will_check() {
+async fn a_plan_takes_one_search_for_ten_payments_and_reads_none_by_its_id() {
     let mut shop = after_a_crash().await;
     let place = shop.operators_machine_with(FINISH).await;
-    let page = run(&place, &["resume", "--all"], 0).output;
-    assert!(
-        page.contains(
-            "For 41 of the payments, a second charge or a recent refund is not ruled out yet"
-        ),
-        "{page}"
-    );
-
-    shop.stripe.take_requests();
     plan(&place, 0);
     assert_eq!(
         shop.stripe.take_requests_to("/v1/payment_intents/search"),
         5
     );
     let planned = plan(&place, 0);
-    assert_eq!(count_left_to_run(&planned), 41);
-    // Besides the searches, there is only the calibration.
+    assert_eq!(count_planned(&planned), 41);
+    // Besides the searches, there are the lists of new charges, refunds and disputes.
     let requests = shop.stripe.take_requests();
     assert!(requests <= 5 + 10, "{requests} requests");
 
@@ -132,13 +111,13 @@ async fn a_plan_takes_one_search_for_ten_payments_and_says_what_the_run_will_che
 #[tokio::test(flavor = "multi_thread")]
 async fn the_run_leaves_out_a_second_charge_that_the_index_did_not_show() {
     let mut shop = after_a_crash().await;
-    // The first would have been the canary, and the second is in a batch that is read ahead.
-    shop.pay("again_100", Some(100), 5);
-    shop.pay("again_131", Some(131), 5);
     shop.stripe.clone().with_search_lag(HOUR / 2);
     let place = shop.operators_machine_with(FINISH).await;
     let planned = plan(&place, 0);
     assert_eq!(count_planned(&planned), 41);
+    // The first would have been the canary.
+    shop.pay("again_100", Some(100), 0);
+    shop.pay("again_131", Some(131), 0);
 
     let reasons = apply(&place, &planned, 1);
     assert_eq!(shop.open_orders().await, "ord-100 ord-131");
@@ -175,7 +154,7 @@ async fn the_run_leaves_out_what_was_refunded_or_disputed_after_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batch_sees_what_has_happened_since_it_was_read_ahead() {
+async fn a_batch_sees_what_has_happened_while_its_canary_was_written() {
     let mut shop = after_a_crash().await;
     shop.start_checkout("declined", Some(133), HOUR / 2);
     shop.stripe
@@ -189,10 +168,8 @@ async fn a_batch_sees_what_has_happened_since_it_was_read_ahead() {
     let applying = tokio::task::spawn_blocking(move || apply.output().unwrap());
     let waiting =
         "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 7 AND NOT granted";
-    // The canary waits for the lock. The next batch has been read once no further request arrives.
-    while (shop.ground.number(waiting).await == 0 || shop.stripe.take_requests() > 0)
-        && !applying.is_finished()
-    {
+    // The canary waits for the lock.
+    while shop.ground.number(waiting).await == 0 && !applying.is_finished() {
         tokio::time::sleep(Duration::from_millis(300)).await;
     }
     shop.stripe.refund("130", 500);
@@ -240,27 +217,26 @@ async fn payments_that_a_lagging_index_lacks_are_looked_up_one_by_one() {
     let place = shop.operators_machine_with(FINISH).await;
     let planned = plan(&place, 0);
     assert_eq!(count_planned(&planned), 44);
-    assert_eq!(count_left_to_run(&planned), 41);
 
     apply(&place, &planned, 0);
     assert_eq!(shop.open_orders().await, "");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_run_finds_a_second_charge_that_a_lagging_index_lacks() {
+async fn a_plan_finds_a_second_charge_that_a_lagging_index_lacks() {
     let mut shop = after_a_crash().await;
     shop.pay("again", Some(111), HOUR / 3);
     shop.stripe.clone().with_search_lag(HOUR / 2);
     let place = shop.operators_machine_with(FINISH).await;
-    let planned = plan(&place, 0);
-    assert_eq!(count_left_to_run(&planned), 41);
+    let planned = plan(&place, 1);
+    assert_eq!(count_planned(&planned), 40);
 
-    apply(&place, &planned, 1);
+    apply(&place, &planned, 0);
     assert_eq!(shop.open_orders().await, "ord-111");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_shop_that_is_just_quiet_enough_is_listed_once_for_a_small_plan_and_its_run() {
+async fn the_canary_and_its_final_checks_do_not_list_the_orders_again() {
     const PAGES: u32 = 25;
     let mut shop = Shop::open().await;
     let sales = format!(
@@ -279,14 +255,13 @@ async fn a_shop_that_is_just_quiet_enough_is_listed_once_for_a_small_plan_and_it
     let place = shop.operators_machine_with(FINISH).await;
     let planned = plan(&place, 0);
     assert_eq!(count_planned(&planned), 13);
-    assert_eq!(count_left_to_run(&planned), 0);
 
-    shop.pay("again_111", Some(111), 1);
     shop.stripe.take_requests();
-    apply(&place, &planned, 1);
-    assert_eq!(shop.open_orders().await, "ord-111");
+    apply(&place, &planned, 0);
+    assert_eq!(shop.open_orders().await, "");
     let pages = shop.stripe.take_requests_to("/v1/charges");
-    assert!(pages < usize::try_from(PAGES).unwrap(), "{pages} pages");
+    // The run reads the provider four times.
+    assert!(pages < usize::try_from(2 * PAGES).unwrap(), "{pages} pages");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -312,7 +287,7 @@ async fn a_ticket_lists_the_last_hour_or_says_up_to_when_it_holds() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() {
+async fn a_plan_before_install_and_a_plan_of_one_payment_find_a_second_charge() {
     let mut shop = after_a_crash().await;
     shop.pay("again", Some(111), 5);
     shop.stripe.clone().with_search_lag(HOUR / 2);
@@ -321,7 +296,6 @@ async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() 
     let steps = before_install["steps"].as_array().unwrap().iter();
     let adopted = steps.filter(|step| step["step"] == "adopt");
     assert_eq!(adopted.count(), 40, "{before_install}");
-    assert_eq!(count_left_to_run(&before_install), 0);
 
     let place = shop.operators_machine_with(FINISH).await;
     let alone = run(&place, &["resume", "ord-111", "--json"], 1).output;
@@ -330,7 +304,7 @@ async fn steps_that_no_run_follows_and_a_plan_of_one_payment_keep_their_proof() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_charges() {
+async fn a_request_reads_nothing_and_the_approver_and_the_run_find_second_charges() {
     let mut shop = after_a_crash().await;
     // A charge that names only its order needs an approver.
     shop.ground
@@ -355,7 +329,6 @@ async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_
         .with("UNSTUCK_OPERATOR", "lee");
 
     let planned = plan(&place, 0);
-    assert_eq!(count_left_to_run(&planned), 41);
     shop.stripe.take_requests();
     let asked = run(&place, &apply_words(&planned), 1).output;
     assert_eq!(asked.matches("awaiting_approval").count(), 41, "{asked}");
@@ -363,8 +336,8 @@ async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_
 
     shop.pay("again_115", Some(115), 1);
     let id = planned["plan"].as_str().unwrap();
-    let approved = run(&approver, &["resume", "--approve", id, "--act"], 0).output;
-    assert!(approved.contains("41  approved"), "{approved}");
+    let approved = run(&approver, &["resume", "--approve", id, "--act"], 1).output;
+    assert!(approved.contains("40  approved"), "{approved}");
     assert!(shop.stripe.take_requests_to("/v1/payment_intents/search") > 0);
 
     shop.pay("again_116", Some(116), 1);
@@ -373,12 +346,11 @@ async fn a_request_reads_nothing_the_approver_searches_and_the_run_finds_second_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plan_that_stores_its_lookups_only_searches_too() {
+async fn a_plan_that_stores_its_lookups_searches_too() {
     let mut shop = after_a_crash().await;
     let place = shop.operators_machine_with(FINISH).await;
     let planned = run(&place, &["resume", "--all", "--act", "--json"], 0).output;
     let planned: Value = serde_json::from_str(&planned).unwrap();
-    assert_eq!(count_left_to_run(&planned), 41);
     let stored = "SELECT count(*) FROM unstuck.evidence";
     assert_eq!(shop.ground.number(stored).await, 41);
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use engine::account::ProviderAccountContext;
 use engine::clock;
 use engine::live::{Reconciler, ReconciliationRunMode};
-use engine::lookup::ask_provider::ask_provider_about_payments;
-use engine::lookup::mode::LookupMode;
+use engine::lookup::LookupPurpose;
+use engine::lookup::ask_provider::{ProviderRole, ask_provider_about_payments};
 use engine::service_store::ServiceStore;
 use payments::ids::{Operator, RecordId};
 use payments::query::ProviderLookUpQuery;
@@ -271,7 +271,7 @@ async fn an_application_fee_has_its_seller_read_before_the_turn() {
 
 #[tokio::test]
 async fn a_lookup_of_a_row_without_an_account_reads_every_account_up_to_now() {
-    for mode in [LookupMode::FRESH, LookupMode::SAVED] {
+    for mode in [LookupPurpose::Proof, LookupPurpose::Ticket] {
         let mut shop = Shop::platform(45).await;
         shop.row(77, "", "open", 5 * HOUR).await;
         let store = shop.store();
@@ -286,7 +286,9 @@ async fn a_lookup_of_a_row_without_an_account_reads_every_account_up_to_now() {
         let record = store.load_record_with_history(&id).await.unwrap().unwrap();
         let query =
             ProviderLookUpQuery::for_idempotency_record(&record.detail, Operator::new("kim"));
-        let lookups = ask_provider_about_payments(&store, &context, &[query], mode).await;
+        let lookups =
+            ask_provider_about_payments(&store, &context, &[query], mode, ProviderRole::Named)
+                .await;
         let charges = lookups[0].charges().iter();
         let ids: Vec<&str> = charges.map(|charge| charge.provider_ref.as_str()).collect();
         assert_eq!(ids, ["pi_late"], "{lookups:?}");

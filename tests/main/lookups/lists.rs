@@ -1,23 +1,18 @@
-//! The lookups of a large plan share lists of charges, and those for a change never rest on saved ones.
+//! The lookups of a plan share lists of charges, and those for a change never rest on saved ones.
 
 use std::sync::Arc;
 
 use engine::account::{ProviderAccountContext, ProviderAccountSetup};
-use engine::act::executor::LookupStorage;
-use engine::act::session::OperatorSession;
-use engine::group::PlanningJob;
-use engine::lookup::ask_provider::ask_provider_about_payments;
+use engine::lookup::LookupPurpose;
+use engine::lookup::ask_provider::{ProviderRole, ask_provider_about_payments};
 use engine::lookup::look_up_idempotency_records;
-use engine::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
 use payments::evidence::{ChargeStatusClass, Evidence};
-use payments::ids::{Operator, ProviderRef, RecordId};
-use payments::query::{ProviderLookUpQuery, TimeWindow};
-use payments::time::{Instant, Seconds};
+use payments::ids::{Operator, RecordId};
+use payments::query::ProviderLookUpQuery;
+use payments::time::Seconds;
 use serde_json::{Value, json};
 
 use super::{Shop, charges};
-use crate::support::acting::context;
-use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const STUCK: std::ops::Range<i32> = 10..40;
 
@@ -52,7 +47,7 @@ async fn after_a_crash() -> (Shop, Arc<ProviderAccountContext>) {
 async fn look_up_all(
     shop: &Shop,
     account: &ProviderAccountContext,
-    basis: LookupMode<'_>,
+    basis: LookupPurpose,
 ) -> Vec<Evidence> {
     look_up_some(shop, account, STUCK, basis).await
 }
@@ -61,7 +56,7 @@ async fn look_up_some(
     shop: &Shop,
     account: &ProviderAccountContext,
     payments: std::ops::Range<i32>,
-    basis: LookupMode<'_>,
+    basis: LookupPurpose,
 ) -> Vec<Evidence> {
     let mut queries = Vec::new();
     for number in payments {
@@ -77,24 +72,20 @@ async fn look_up_some(
             Operator::new("kim"),
         ));
     }
-    ask_provider_about_payments(&shop.store, account, &queries, basis).await
+    ask_provider_about_payments(&shop.store, account, &queries, basis, ProviderRole::Named).await
 }
 
 #[tokio::test]
 async fn a_batch_reads_its_charges_again_from_one_list() {
     let (shop, account) = after_a_crash().await;
-    let planned = look_up_all(&shop, &account, LookupMode::SAVED).await;
+    look_up_all(&shop, &account, LookupPurpose::Plan).await;
+    let planned = look_up_all(&shop, &account, LookupPurpose::Plan).await;
     for evidence in &planned {
         assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
     }
     shop.stripe.take_requests();
 
-    let read = look_up_all(
-        &shop,
-        &account,
-        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan),
-    )
-    .await;
+    let read = look_up_all(&shop, &account, LookupPurpose::Run).await;
     for (number, evidence) in STUCK.zip(&read) {
         assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
         assert!(!evidence.is_from_saved_evidence());
@@ -106,16 +97,11 @@ async fn a_batch_reads_its_charges_again_from_one_list() {
 #[tokio::test]
 async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
     let (shop, account) = after_a_crash().await;
-    look_up_all(&shop, &account, LookupMode::SAVED).await;
+    look_up_all(&shop, &account, LookupPurpose::Plan).await;
     shop.stripe.refund("10", 4_900);
     shop.pay("again", 0, &fields_for(11));
 
-    let read = look_up_all(
-        &shop,
-        &account,
-        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::LargePlan),
-    )
-    .await;
+    let read = look_up_all(&shop, &account, LookupPurpose::Run).await;
     assert_eq!(read[0].charges()[0].class, ChargeStatusClass::Reversed);
     assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
     assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
@@ -130,7 +116,7 @@ async fn stored_ids_are_read_from_the_list_of_their_time() {
     shop.stripe.refund("10", 4_900);
     shop.stripe.take_requests();
 
-    let mode = LookupMode::new(EvidenceFreshness::Saved, LookupPurpose::Report);
+    let mode = LookupPurpose::Plan;
     let read = look_up_all(&shop, &account, mode).await;
     assert_eq!(read[0].charges()[0].class, ChargeStatusClass::Reversed);
     for (number, evidence) in STUCK.zip(&read).skip(1) {
@@ -154,40 +140,38 @@ async fn sell_since_the_crash(shop: &mut Shop, count: i32) {
 }
 
 #[tokio::test]
-async fn listing_is_weighed_against_all_batches_of_a_plan() {
-    let (mut shop, account) = after_a_crash().await;
-    // These are too many pages for the payments of one batch, but not for those of the plan.
-    sell_since_the_crash(&mut shop, 1_600).await;
-    let session = OperatorSession::connect(Arc::clone(&shop.store), vec![account], context());
-    let session = session.await.unwrap();
-    let ids: Vec<RecordId> = STUCK
-        .map(|number| RecordId::new("payment", number.to_string()))
-        .collect();
+async fn one_payment_is_read_from_the_list_of_its_order_too() {
+    let (shop, account) = after_a_crash().await;
+    look_up_some(&shop, &account, 10..11, LookupPurpose::Run).await;
+    shop.stripe.take_requests();
 
-    let mut planning = PlanningJob::new(&session, &ids, LookupStorage::Memory);
-    planning.set_batch_size(10);
-    let mut answered = Vec::new();
-    while let Some(batch) = Box::pin(planning.next_batch()).await {
-        for (id, result) in batch {
-            let (_, evidence) = result.unwrap();
-            assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
-            answered.push(id);
-        }
-    }
-    assert_eq!(answered, ids);
+    let read = look_up_some(&shop, &account, 11..12, LookupPurpose::Run).await;
+    assert_eq!(charges(&read[0]), ["pi_11 Succeeded"]);
+    assert!(!read[0].is_from_saved_evidence());
+    assert_eq!(shop.stripe.take_requests(), 1);
 }
 
 #[tokio::test]
-async fn a_busy_shop_is_not_listed_for_a_few_payments() {
+async fn the_open_checkout_of_another_payment_of_the_order_is_seen() {
     let (mut shop, account) = after_a_crash().await;
-    sell_since_the_crash(&mut shop, 1_600).await;
+    let sibling = "INSERT INTO shop.payments VALUES (90, 110, 'token-90', 4900, 'new', NULL, NULL, now() - interval '19 minutes')";
+    shop.ground.run(sibling).await;
+    let open =
+        json!({"status": "requires_action", "metadata": {"payment_id": "90", "order_id": "110"}});
+    shop.add_object("pi_90", 19, &open);
 
-    let few = STUCK.start..STUCK.start + 10;
-    let planned = look_up_some(&shop, &account, few.clone(), LookupMode::SAVED).await;
-    for (number, evidence) in few.zip(&planned) {
-        assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
-        assert!(!evidence.is_from_saved_evidence(), "{evidence:?}");
-    }
+    let read = look_up_all(&shop, &account, LookupPurpose::Run).await;
+    assert_eq!(charges(&read[0]), ["pi_10 Succeeded", "pi_90 Open"]);
+}
+
+#[tokio::test]
+async fn a_busy_shop_is_not_listed_for_one_payment() {
+    let (mut shop, account) = after_a_crash().await;
+    sell_since_the_crash(&mut shop, 2_400).await;
+
+    let planned = look_up_some(&shop, &account, 10..11, LookupPurpose::Plan).await;
+    assert_eq!(charges(&planned[0]), ["pi_10 Succeeded"]);
+    assert!(shop.stripe.take_requests_to("/v1/payment_intents/search") > 0);
 }
 
 #[tokio::test]
@@ -208,45 +192,11 @@ async fn a_lookup_after_a_slow_read_is_not_in_the_future_of_its_record() {
         &[account],
         &operator,
         vec![record],
-        LookupMode::SAVED,
+        LookupPurpose::Plan,
     )
     .await;
     let record = all.remove(0).into_record();
     assert!(record.evidence[0].started_at <= record.at, "{record:?}");
-}
-
-#[tokio::test]
-async fn known_charges_share_pages_although_the_newest_is_alone_on_its_own() {
-    let stripe = Stripe::start().await.with_page_size(11);
-    let mut queries = Vec::new();
-    for number in 0..23 {
-        let created = seconds_ago(1_000 + number);
-        let paid = intent(&number.to_string(), 500, "succeeded");
-        stripe.add(with_fields(paid, &json!({"created": created})));
-        if (1..12).contains(&number) {
-            continue;
-        }
-        let at = Instant::from_timestamp(created, 0).unwrap();
-        queries.push(ProviderLookUpQuery {
-            id: RecordId::new("payment", number.to_string()),
-            provider_ref: Some(ProviderRef::new(format!("pi_{number}"))),
-            provider_key: None,
-            payment: None,
-            order: None,
-            tenant: None,
-            money: None,
-            window: Some(TimeWindow { from: at, to: at }),
-            account: None,
-            has_paid_sibling: false,
-            needs_request_key: false,
-            operator: Operator::new("kim"),
-        });
-    }
-
-    let provider = stripe.adapter("stripe");
-    let read = provider.fetch_current_charge_states(&queries).await;
-    assert_eq!(read.iter().flat_map(Evidence::charges).count(), 12);
-    assert_eq!(stripe.take_requests(), 2);
 }
 
 #[tokio::test]
@@ -258,11 +208,11 @@ async fn a_shared_search_speaks_only_for_the_payments_between_those_that_it_foun
     for number in [52, 56, 60, 61] {
         shop.pay(&number.to_string(), 20, &fields_for(number));
     }
-    look_up_some(&shop, &account, 58..66, LookupMode::FRESH).await;
+    look_up_some(&shop, &account, 58..66, LookupPurpose::Proof).await;
     let mut searches = Vec::new();
     for (payments, paid) in [(50..58, [2, 6]), (58..66, [2, 3])] {
         shop.stripe.take_requests();
-        let lookups = look_up_some(&shop, &account, payments, LookupMode::FRESH).await;
+        let lookups = look_up_some(&shop, &account, payments, LookupPurpose::Proof).await;
         for (place, lookup) in lookups.iter().enumerate() {
             assert_eq!(lookup.charges().len(), usize::from(paid.contains(&place)));
         }

@@ -183,13 +183,6 @@ pub(super) fn add_consequences(page: &mut Document, plan: &PlanSummary) {
         };
         page.add_note(name, [step]);
     }
-    if plan.checked_by_run > 0 {
-        page.add_remark(format!(
-            "For {} of the payments, a second charge or a recent refund is not ruled out yet, because only the \
-             provider's search was asked. The run checks each of them, and leaves out any that has one.",
-            plan.checked_by_run
-        ));
-    }
     if let Some(resends) = &plan.resends {
         page.add_remark(resends);
     }

@@ -8,9 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use futures_util::stream::{self, StreamExt as _};
-use payments::evidence::{
-    ChargeStatusClass, Evidence, LookupOutcome, ObservedCharge, RepeatedPurchase,
-};
+use payments::evidence::{ChargeStatusClass, LookupOutcome, ObservedCharge, RepeatedPurchase};
 use payments::ids::{OrderId, ProviderAccount, ProviderRef};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
@@ -106,10 +104,7 @@ pub(crate) async fn note_repeats(
     }
     let is_group = lookups.len() >= MIN_PAYMENTS_TO_SHARE;
     // The charges of a group may come from saved evidence, which holds no payer.
-    let may_lack_payers = is_group
-        && !lookups
-            .iter()
-            .all(|lookup| has_own_response(lookup.evidence));
+    let may_lack_payers = (lookups.iter()).any(|lookup| lookup.evidence.is_from_saved_evidence());
     let mut sought = paid_charges(store, provider, lookups).await;
     if !may_lack_payers {
         sought.retain(|sought| sought.charge.details.customer.is_some());
@@ -152,11 +147,6 @@ pub(crate) async fn note_repeats(
     }
     let searches = stream::iter(searches).buffer_unordered(CONCURRENT_READS);
     searches.collect::<()>().await;
-}
-
-/// Whether the provider was asked about this payment, whereas an answer from shared lists has no response of its own.
-fn has_own_response(evidence: &Evidence) -> bool {
-    evidence.steps.iter().any(|step| step.response.is_some())
 }
 
 /// Returns the charges with which a payment could be marked as paid.

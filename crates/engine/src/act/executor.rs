@@ -10,7 +10,7 @@ use std::mem::discriminant;
 use super::finish_command::{CommandEnvironment, run_command_with_timeout};
 use super::session::OperatorSession;
 use super::statement::Answer;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::LookupPurpose;
 use crate::lookup::{LookupError, LookupRequest, has_adapter, look_up_payments};
 use futures_util::future::join_all;
 use guard::log::Outcome;
@@ -33,12 +33,18 @@ pub enum LookupStorage {
 }
 
 impl LookupStorage {
-    /// Returns how fresh the provider data in a lookup must be. A lookup that is stored in the database can authorise
-    /// a change, so it never uses data saved from earlier requests.
-    pub(crate) fn lookup_mode(self) -> LookupMode<'static> {
+    /// A lookup that is stored in the database can authorise a change, so it never uses saved evidence.
+    pub(crate) fn purpose_for_one_page(self) -> LookupPurpose {
         match self {
-            Self::Database => LookupMode::FRESH,
-            Self::Memory => LookupMode::SAVED,
+            Self::Database => LookupPurpose::Proof,
+            Self::Memory => LookupPurpose::Ticket,
+        }
+    }
+
+    pub(crate) fn purpose_for_plan(self) -> LookupPurpose {
+        match self {
+            Self::Database => LookupPurpose::Run,
+            Self::Memory => LookupPurpose::Plan,
         }
     }
 }
@@ -80,7 +86,7 @@ enum Objection {
 pub(crate) enum FinalProviderCheck {
     /// A separate provider lookup is made just before the resume, because a refund or a late charge can arrive after
     /// the lookup that authorised it.
-    Separate(LookupMode<'static>),
+    Separate(LookupPurpose),
     /// The provider lookup that was just made and stored for this batch of payments is reused as the last check before
     /// the resume.
     StoredLookup,
@@ -124,7 +130,7 @@ impl OperatorSession {
         check: FinalProviderCheck,
     ) -> BTreeMap<usize, Objection> {
         let mut objections = BTreeMap::new();
-        let FinalProviderCheck::Separate(mode) = check else {
+        let FinalProviderCheck::Separate(purpose) = check else {
             return objections;
         };
         let mut to_check = Vec::new();
@@ -136,7 +142,7 @@ impl OperatorSession {
                 ids.push(armed.record_id());
             }
         }
-        let responses = Box::pin(self.run_final_provider_check(&ids, mode)).await;
+        let responses = Box::pin(self.run_final_provider_check(&ids, purpose)).await;
         for ((position, armed), response) in to_check.into_iter().zip(responses) {
             let objection = match response {
                 Ok(evidence) if armed.matches_final_provider_look_up(&evidence) => continue,
@@ -152,7 +158,7 @@ impl OperatorSession {
     async fn run_final_provider_check(
         &self,
         ids: &[RecordId],
-        mode: LookupMode<'_>,
+        purpose: LookupPurpose,
     ) -> Vec<Result<Evidence, LookupError>> {
         let mut records = match self.store.load_records(ids, RecordUse::OwnRows).await {
             Ok(records) => records,
@@ -165,7 +171,7 @@ impl OperatorSession {
                 LookupRequest::for_idempotency_record(&self.store, history, &self.context.operator)
             })
             .collect();
-        let mut responses = look_up_payments(&self.store, &self.providers, requests, mode).await;
+        let mut responses = look_up_payments(&self.store, &self.providers, requests, purpose).await;
         let answers = records.iter().flatten().zip(&mut responses);
         let answers = answers.map(|(record, evidence)| Answer { record, evidence });
         Box::pin(self.add_statements(answers.collect())).await;
@@ -295,9 +301,9 @@ impl OperatorSession {
         let asking = async {
             let operator = &self.context.operator;
             let request = LookupRequest::for_idempotency_record(&self.store, &mut record, operator);
-            let mode = storage.lookup_mode();
+            let purpose = storage.purpose_for_one_page();
             let mut results =
-                look_up_payments(&self.store, &self.providers, vec![request], mode).await;
+                look_up_payments(&self.store, &self.providers, vec![request], purpose).await;
             let mut result = results.pop().unwrap_or(Err(LookupError::NoRecord));
             let (record, evidence) = (&record, &mut result);
             Box::pin(self.add_statements(vec![Answer { record, evidence }])).await;

@@ -8,11 +8,9 @@ use crate::account::ProviderAccountContext;
 use crate::act::executor::{LookupStorage, find_stored_lookup};
 use crate::batches::{Batches, Remedy};
 use crate::clock;
-use crate::lookup::ask_provider::load_state_and_calibrate;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::LookupPurpose;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records, rowless};
 use crate::service_store::ServiceStore;
-use futures_util::future::join;
 use guard::action::RequestedAction;
 use guard::plan::{Armed, OperatorInput, StepRefusal, plan_requested_action};
 use guard::record_history::RecordWithHistory;
@@ -270,30 +268,12 @@ impl OperatorSession {
         plan.authorise(record, &OperatorInput::default(), &self.context, now)
     }
 
-    /// Calibrates the provider while `reading` gets the rows that are about to be looked up. With several providers,
-    /// only those rows say which one is needed.
-    pub(crate) async fn calibrate_during<T>(
-        &self,
-        reading: impl Future<Output = T>,
-        mode: LookupMode<'_>,
-    ) -> T {
-        let [account] = self.providers.as_slice() else {
-            return reading.await;
-        };
-        let calibrating = Box::pin(load_state_and_calibrate(
-            &self.store,
-            account,
-            mode.freshness,
-        ));
-        join(calibrating, reading).await.1
-    }
-
     /// Repeats the lookup of each record that a stated charge has led to a payment, so that the statement is checked for both.
     pub(crate) async fn repeat_for_tied_payments(
         &self,
         all: &mut [RecordLookupResult],
         storage: LookupStorage,
-        mode: LookupMode<'_>,
+        purpose: LookupPurpose,
     ) {
         for result in all {
             if let Ok((record, lookup)) = &*result
@@ -303,9 +283,10 @@ impl OperatorSession {
                 && (self.store.learn_from_lookup(&record.detail, lookup)
                     || record.detail.rows.is_payment_only_tied)
                 && let Ok(tied) = self.read_record(&record.detail.record.id).await
-                && let Some(again) = Box::pin(self.look_up_at_providers(vec![tied], storage, mode))
-                    .await
-                    .pop()
+                && let Some(again) =
+                    Box::pin(self.look_up_at_providers(vec![tied], storage, purpose))
+                        .await
+                        .pop()
             {
                 *result = again;
             }
@@ -317,14 +298,14 @@ impl OperatorSession {
         &self,
         records: Vec<RecordWithHistory>,
         storage: LookupStorage,
-        mode: LookupMode<'_>,
+        purpose: LookupPurpose,
     ) -> Vec<RecordLookupResult> {
         let mut looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
             &self.context.operator,
             records,
-            mode,
+            purpose,
         )
         .await;
         let answers = looked_up
@@ -409,7 +390,7 @@ impl OperatorSession {
     pub(crate) async fn look_up_and_store(&self, record: RecordWithHistory) -> RecordLookupResult {
         let missing = RecordProcessingError::not_found(&record.detail.record.id);
         let asking =
-            self.look_up_at_providers(vec![record], LookupStorage::Database, LookupMode::FRESH);
+            self.look_up_at_providers(vec![record], LookupStorage::Database, LookupPurpose::Proof);
         Box::pin(asking).await.pop().unwrap_or(Err(missing))
     }
 }

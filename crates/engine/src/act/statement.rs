@@ -9,7 +9,7 @@ use super::pool::{LookedUp, PoolReading};
 use super::session::OperatorSession;
 use crate::account::ProviderAccountContext;
 use crate::clock;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::LookupPurpose;
 use crate::lookup::other_providers::ask_other_providers;
 use crate::lookup::{LookupError, has_adapter, provider_query_for_record};
 use guard::record_history::RecordWithHistory;
@@ -95,7 +95,7 @@ impl OperatorSession {
             }
         }
         let both = queries.iter().zip(unasked).collect();
-        ask_other_providers(&self.store, &self.providers, both, LookupMode::FRESH).await;
+        ask_other_providers(&self.store, &self.providers, both, LookupPurpose::Proof).await;
     }
 
     fn with_statement<'a>(

@@ -10,7 +10,7 @@ use super::executor::{
 };
 use super::session::OperatorSession;
 use crate::account::ProviderAccountContext;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::LookupPurpose;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::search_database_then_providers;
 use crate::support::inquiry::SupportCaseData;
@@ -317,7 +317,10 @@ impl Worker {
             return session.execute_lookup(armed, storage).await;
         }
         let mut results = session
-            .execute_validated_changes(vec![armed], FinalProviderCheck::Separate(LookupMode::FRESH))
+            .execute_validated_changes(
+                vec![armed],
+                FinalProviderCheck::Separate(LookupPurpose::Proof),
+            )
             .await;
         results.pop().unwrap_or_else(|| {
             let why = "the action returned no result".to_owned();

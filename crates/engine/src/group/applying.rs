@@ -2,10 +2,9 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The charges and rows of the next batches are read meanwhile. The audit log says what
-//! an earlier run has done, so nothing is done twice, and a contradiction is not forgotten.
+//! after its batch. The audit log says what an earlier run has done, so
+//! nothing is done twice, and a contradiction is not forgotten.
 
-mod ahead;
 mod resending;
 mod retrying;
 mod trial;
@@ -15,7 +14,6 @@ mod writing;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::maybe_done;
 use guard::plan::{planned_external_command, planned_resend};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
@@ -30,13 +28,14 @@ use store::audit::contradictions::ContradictedChange;
 use store::{MAX_SHARED_RESUMES, RecordUse};
 
 use super::canary::blocking_reason_from_earlier_runs;
-use super::{BATCH_SIZE, lookup_mode_for_steps};
+use super::{BATCH_SIZE, purpose_of_steps};
 use crate::act::executor::LookupStorage;
-use crate::act::session::{OperatorSession, RecordLookupResult, Reread, is_provider_unreachable};
+use crate::act::session::{
+    OperatorSession, RecordLookupResult, RecordProcessingError, Reread, is_provider_unreachable,
+};
 use crate::clock;
-use crate::lookup::mode::{EvidenceFreshness, LookupMode};
+use crate::lookup::LookupPurpose;
 use crate::lookup::other_purchases;
-use ahead::{BATCHES_AHEAD, BatchesAhead, LaterBatch, Rows, alongside, read_rows};
 use resending::RESEND_BATCH_SIZE;
 use trial::Trial;
 use verifying::verified_step_result;
@@ -45,8 +44,8 @@ pub use resending::WAIT_FOR_HANDLER;
 pub use retrying::WAIT_FOR_QUEUE;
 pub use trial::MAX_WITHOUT_EFFECT;
 
-/// The size of a resume plan's first batch, which contains the canary: the payment that is changed and verified before
-/// the others.
+/// The size of a plan's first batch, which has the canary. It is small, so that the first payments are finished even if the
+/// provider fails on later ones.
 const FIRST_BATCH_SIZE: usize = 10;
 
 /// The batch size for plan steps that only request approval. Such a batch changes no payment, so no single payment has
@@ -84,12 +83,13 @@ pub struct ApplyPlanJob<'a> {
     objection: Option<String>,
     /// It is told how many payments of the current batch have been sent.
     on_sent: Box<dyn Fn(usize) + Send + Sync + 'a>,
-    ahead: BatchesAhead<'a>,
     trial: Trial,
     wait_for_handler: Duration,
     /// Whether the rest of the batch has to be looked up again, because a slow handler or a retry has let its lookups grow old.
     is_postponed: bool,
 }
+
+type Rows = Vec<Result<RecordWithHistory, RecordProcessingError>>;
 
 /// A resume step of the current batch, and its result once it has one.
 struct PlanStepWithResult<'a> {
@@ -157,7 +157,6 @@ impl<'a> ApplyPlanJob<'a> {
             verified: BTreeSet::new(),
             halted: None,
             on_sent: Box::new(drop),
-            ahead: BatchesAhead::default(),
             trial: Trial::Untried,
             wait_for_handler: WAIT_FOR_HANDLER,
             is_postponed: false,
@@ -287,46 +286,26 @@ impl<'a> ApplyPlanJob<'a> {
             return false;
         }
         let next: Vec<&SavedPlanStep> = self.rest.iter().take(count).collect();
-        let read: Result<Vec<_>, _> = read_rows(self.session, &next).await.into_iter().collect();
+        let read: Result<Vec<_>, _> = self.read_rows(&next).await.into_iter().collect();
         read.is_ok_and(|records| self.plan.only_requests_approval(&records))
     }
 
-    /// Returns the batches to read ahead, after the first `queued` of the remaining ones.
-    fn later_batches(&self, queued: usize) -> Vec<LaterBatch<'a>> {
-        // A step with a command, a webhook or a `none` has batches of another size.
-        let has_own_size = |step: &SavedPlanStep| {
-            planned_external_command(&step.promises).is_some() || step.denies_charge()
-        };
-        if self.objection.is_some() || self.rest.iter().any(has_own_size) {
-            return Vec::new();
-        }
-        let shares_readings = self.lookup_mode().is_for_large_plan();
-        let charge_of = |step: &'a SavedPlanStep| {
-            if !shares_readings || self.applied.contains(&step.hash) {
-                return None;
+    async fn read_rows(&self, steps: &[&SavedPlanStep]) -> Rows {
+        let (store, mut ids) = (&self.session.store, Vec::new());
+        for step in steps {
+            if let Some(order) = &step.named_order {
+                store.remember_order_id(&step.id, order.clone());
             }
-            step.plainly_adopted_charge()
-        };
-        let batches = self.rest.chunks(BATCH_SIZE).take(BATCHES_AHEAD);
-        batches
-            .skip(queued)
-            .map(|steps| LaterBatch {
-                steps,
-                charges: steps.iter().map(charge_of).collect(),
-            })
-            .collect()
+            if let Some(payment) = &step.tied_payment {
+                store.remember_payment_id(&step.id, payment.clone());
+            }
+            ids.push(step.id.clone());
+        }
+        self.session.read_records(&ids).await
     }
 
-    /// Whether this is the first run of a large plan, which is all but certain to ask the provider afresh.
-    fn will_look_up_many(&self, batch: usize) -> bool {
-        self.rest.len() > BATCH_SIZE
-            && self.applied.is_empty()
-            && self.objection.is_none()
-            && batch <= BATCH_SIZE
-    }
-
-    fn lookup_mode(&self) -> LookupMode<'static> {
-        lookup_mode_for_steps(self.plan.steps().iter().map(|step| step.step))
+    fn lookup_purpose(&self) -> LookupPurpose {
+        purpose_of_steps(self.plan.steps().iter().map(|step| step.step))
     }
 
     fn first_or_continued_run(&self) -> FirstOrContinuedRun {
@@ -337,58 +316,18 @@ impl<'a> ApplyPlanJob<'a> {
         }
     }
 
+    /// The rows that are read first only decide which payments are looked up. Each is read again after its lookup, and that
+    /// reading decides the change.
     async fn run_batch(&mut self, slots: &mut [PlanStepWithResult<'a>]) {
-        let mut ahead = std::mem::take(&mut self.ahead);
-        Box::pin(self.run_batch_beside(slots, &mut ahead)).await;
-        self.ahead = ahead;
-    }
-
-    async fn run_batch_beside(
-        &mut self,
-        slots: &mut [PlanStepWithResult<'a>],
-        ahead: &mut BatchesAhead<'a>,
-    ) {
         let session = self.session;
         let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
-        let (rows, readings) = match ahead.take(&steps).await {
-            Some(read) => read,
-            None if self.will_look_up_many(steps.len()) => {
-                let reading = read_rows(session, &steps);
-                let rows = Box::pin(session.calibrate_during(reading, self.lookup_mode())).await;
-                (rows, Vec::new())
-            }
-            None => (read_rows(session, &steps).await, Vec::new()),
-        };
-        let (due, records) = ahead
-            .during(Box::pin(self.precheck_steps(slots, rows)))
-            .await;
-        let requesting = Box::pin(self.request_with_planned_lookups(due, records));
-        let (due, records) = ahead.during(requesting).await;
-        let only_asks = self.plan.only_requests_approval(&records);
-        let mut mode = LookupMode {
-            ahead: &readings,
-            ..self.lookup_mode().for_batch(records.len(), self.rest.len())
-        };
-        if mode.is_for_large_plan() && only_asks {
-            // The approver's lookup and the run's own will be fresh.
-            mode.freshness = EvidenceFreshness::Saved;
-        }
-        let asking = Box::pin(session.look_up_at_providers(records, LookupStorage::Memory, mode));
-        let mut answers = ahead.during(asking).await;
-        // Reading ahead needs the saved charges, the calibration and the choice of a reading, which the first lookup brings.
-        let later = if only_asks {
-            Vec::new()
-        } else {
-            self.later_batches(ahead.count())
-        };
-        let mut writing = Box::pin(maybe_done(async {
-            session
-                .store_lookups_in_batches(&mut answers, Reread::All)
-                .await;
-            self.plan_again_and_write(due, answers).await;
-        }));
-        alongside(Box::pin(ahead.extend(session, later)), &mut writing).await;
-        ahead.during(writing).await;
+        let rows = Box::pin(self.read_rows(&steps)).await;
+        let (due, records) = Box::pin(self.precheck_steps(slots, rows)).await;
+        let (due, records) = Box::pin(self.request_with_planned_lookups(due, records)).await;
+        let purpose = self.lookup_purpose();
+        let answers =
+            Box::pin(session.look_up_at_providers(records, LookupStorage::Database, purpose)).await;
+        Box::pin(self.plan_again_and_write(due, answers)).await;
     }
 
     /// Asks for approval of those steps whose plan has a lookup for that, and returns the others.

@@ -10,10 +10,9 @@ use guard::saved_plan::{
 use payments::ids::RecordId;
 use payments::resume::ResumeKind;
 
-use super::{BATCH_SIZE, LookupJob, lookup_mode_for_steps};
+use super::{BATCH_SIZE, LookupJob, purpose_of_steps};
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError, Reread};
-use crate::lookup::mode::LookupPurpose;
 
 pub struct BulkApprovalJob<'a> {
     session: &'a OperatorSession,
@@ -33,10 +32,7 @@ impl<'a> BulkApprovalJob<'a> {
         let steps = requests
             .iter()
             .map(|request| request.action.parse().unwrap_or_default());
-        let mut mode = lookup_mode_for_steps(steps);
-        if mode.is_for_large_plan() && requests.iter().all(only_marks_as_paid) {
-            mode.purpose = LookupPurpose::BeforeRun;
-        }
+        let purpose = purpose_of_steps(steps);
         let mut ids = Vec::new();
         for request in requests
             .iter()
@@ -52,7 +48,7 @@ impl<'a> BulkApprovalJob<'a> {
             ids.push(request.id.clone());
         }
         // The lookups are stored with the decisions, so that the next batch can be looked up meanwhile.
-        let mut lookups = LookupJob::new(session, LookupStorage::Memory, mode);
+        let mut lookups = LookupJob::new(session, LookupStorage::Memory, purpose);
         lookups.queue(ids);
         Self {
             session,
@@ -160,7 +156,6 @@ fn is_due(
             .is_ok()
 }
 
-/// The run looks for a second charge before it marks a payment as paid. Every other step needs the approver's whole lookup.
 fn only_marks_as_paid(request: &ApprovalRequest) -> bool {
     let plan = request.plan.as_ref();
     request.action == ResumeKind::Adopt.as_str()

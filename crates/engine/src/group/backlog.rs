@@ -130,9 +130,7 @@ impl<'a> BacklogJob<'a> {
     ) -> Result<Self, StoreError> {
         let (backlog, abandoned) = Box::pin(read_without_abandoned(session)).await?;
         let mut job = Self {
-            planning: PlanningJob::new(session, &[], storage)
-                .followed_by_run()
-                .asking_for(step, Chosen::InGroup),
+            planning: PlanningJob::new(session, &[], storage).asking_for(step, Chosen::InGroup),
             session,
             stage: Stage::OpenPayments,
             ends_uncharged: matches!(step, Some(NamedStep::Uncharged(_))),

@@ -9,11 +9,10 @@ use guard::saved_plan::BulkTaskProgress;
 use payments::ids::RecordId;
 use store::RecordUse;
 
-use super::SMALL_PLAN_MAX_STEPS;
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError};
 use crate::clock;
-use crate::lookup::mode::{LookupMode, LookupPurpose};
+use crate::lookup::LookupPurpose;
 use crate::lookup::other_purchases;
 
 /// The number of payments that are looked up together, and share the provider's lists.
@@ -24,13 +23,14 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct LookupJob<'a> {
     session: &'a OperatorSession,
     pub storage: LookupStorage,
-    pub mode: LookupMode<'static>,
+    pub purpose: LookupPurpose,
     pub at_once: usize,
     /// Whether the payer's other purchases are searched for, as the plan of a retry needs.
     pub searches_other_purchases: bool,
+    /// Whether a payment that has got a record since is followed to it, as a report needs.
+    pub follows_new_links: bool,
     /// The payments that are still to be looked up.
     ids: Vec<RecordId>,
-    queued: usize,
 }
 
 /// A record as it was before its lookup, and the result of that lookup.
@@ -40,16 +40,16 @@ impl<'a> LookupJob<'a> {
     pub fn new(
         session: &'a OperatorSession,
         storage: LookupStorage,
-        mode: LookupMode<'static>,
+        purpose: LookupPurpose,
     ) -> Self {
         Self {
             session,
             storage,
-            mode,
+            purpose,
             at_once: LOOK_UP_BATCH_SIZE,
             searches_other_purchases: false,
+            follows_new_links: false,
             ids: Vec::new(),
-            queued: 0,
         }
     }
 
@@ -59,7 +59,6 @@ impl<'a> LookupJob<'a> {
             let progress = BulkTaskProgress::with_total(ids.len());
             self.session.progress.send_replace(progress);
         }
-        self.queued = ids.len();
         self.ids = ids;
     }
 
@@ -71,24 +70,16 @@ impl<'a> LookupJob<'a> {
         }
         let (session, elapsed) = (self.session, clock::stopwatch());
         let ids: Vec<RecordId> = self.ids.drain(..self.at_once.min(self.ids.len())).collect();
-        let mut mode = self.mode.for_batch(ids.len(), self.ids.len());
-        if mode.purpose == LookupPurpose::BeforeRun && self.queued <= SMALL_PLAN_MAX_STEPS {
-            mode.purpose = LookupPurpose::Ordinary;
-        }
-        let reading = Box::pin(async {
-            if mode.purpose == LookupPurpose::Report {
-                return session.read_back(&ids, RecordUse::Decision).await;
-            }
-            session.read_records(&ids).await
-        });
-        let rows = if ids.len() >= super::BATCH_SIZE {
-            Box::pin(session.calibrate_during(reading, mode)).await
+        let purpose = self.purpose;
+        let rows = if self.follows_new_links {
+            Box::pin(session.read_back(&ids, RecordUse::Decision)).await
         } else {
-            reading.await
+            Box::pin(session.read_records(&ids)).await
         };
         let records = rows.iter().flatten().cloned().collect();
-        let mut answers = Box::pin(session.look_up_at_providers(records, self.storage, mode)).await;
-        Box::pin(session.repeat_for_tied_payments(&mut answers, self.storage, mode)).await;
+        let mut answers =
+            Box::pin(session.look_up_at_providers(records, self.storage, purpose)).await;
+        Box::pin(session.repeat_for_tied_payments(&mut answers, self.storage, purpose)).await;
         if self.searches_other_purchases {
             Box::pin(other_purchases::search_after(&session.store, &mut answers)).await;
         }

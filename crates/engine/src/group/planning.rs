@@ -1,6 +1,5 @@
 //! Looks up a group of payments and proposes a step for each. No payment is changed.
 //!
-//! A plan authorises nothing, so a large one uses the cheapest reading that finds the charges, where a run can follow it.
 //! For a step that rests on finding no charge, the job also makes the further lookups of the proof.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -21,7 +20,7 @@ use crate::act::executor::LookupStorage;
 use crate::act::pool::LookedUp;
 use crate::act::session::{OperatorSession, RecordLookupResult};
 use crate::clock;
-use crate::lookup::mode::LookupPurpose;
+use crate::lookup::LookupPurpose;
 use reconcile::ReconciliationFinding;
 
 /// A first lookup may come too soon after the last attempt to count, so a proof can take two pauses.
@@ -71,7 +70,7 @@ pub struct PlanningJob<'a> {
 
 impl<'a> PlanningJob<'a> {
     pub fn new(session: &'a OperatorSession, ids: &[RecordId], storage: LookupStorage) -> Self {
-        let mut lookups = LookupJob::new(session, storage, storage.lookup_mode());
+        let mut lookups = LookupJob::new(session, storage, storage.purpose_for_plan());
         lookups.searches_other_purchases = true;
         lookups.queue(ids.to_vec());
         Self {
@@ -84,19 +83,6 @@ impl<'a> PlanningJob<'a> {
             is_for_table: false,
             gaps: Vec::new(),
         }
-    }
-
-    /// Leaves it to the run to rule out a second charge, where that saves requests. Steps that no run can follow, as
-    /// before `install`, keep their whole proof.
-    #[must_use]
-    pub fn followed_by_run(mut self) -> Self {
-        if self.session.resume_unavailable_reason().is_none() {
-            self.lookups.mode.purpose = match self.lookups.storage {
-                LookupStorage::Memory => LookupPurpose::LargePlan,
-                LookupStorage::Database => LookupPurpose::BeforeRun,
-            };
-        }
-        self
     }
 
     /// Plans the payments about which the operator has made these statements.
@@ -188,7 +174,7 @@ impl<'a> PlanningJob<'a> {
         };
         self.proving = Some(proving);
         self.lookups.storage = LookupStorage::Database;
-        self.lookups.mode = LookupStorage::Database.lookup_mode();
+        self.lookups.purpose = LookupPurpose::Proof;
         self
     }
 

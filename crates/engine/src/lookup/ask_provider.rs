@@ -2,33 +2,37 @@
 //!
 //! Each step reads for all payments at once, so that a batch takes few requests and round trips. The result is in our own
 //! ids, and records whether every charge of the order would have been seen.
-//!
-//! Only `shared` knows the readings that make a large group cheap. It wraps the question about each payment, and all
-//! other steps treat its answers like any other.
 
 mod attribution;
 mod batch;
 mod by_report;
 mod by_request_key;
+mod changes;
 mod open_charges;
 mod order_search;
 mod other_accounts;
 mod own_charges;
-mod shared;
+mod periods;
+mod together;
 
 use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage};
 use payments::query::ProviderLookUpQuery;
 
-use super::mode::{LookupMode, LookupPurpose};
+use super::LookupPurpose;
 use crate::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
 use batch::BatchLookup;
 use open_charges::{OpenCharges, ReadingsById};
 use own_charges::{OwnCharges, Subject};
 
-pub(crate) use batch::load_state_and_calibrate;
-pub(crate) use shared::{PlannedCharge, ReadAhead, ReadAheadRequest};
+/// Whether the provider that is asked is the one that the payments' rows name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProviderRole {
+    Named,
+    /// The rows name another provider, and so does any account that they store.
+    Other,
+}
 
 /// Every charge that may belong to one payment's order, before the database has said whose each is.
 struct OrderCharges<'q> {
@@ -45,12 +49,13 @@ pub async fn ask_provider_about_payments(
     store: &ServiceStore,
     account: &ProviderAccountContext,
     queries: &[ProviderLookUpQuery],
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
+    role: ProviderRole,
 ) -> Vec<Evidence> {
     if queries.is_empty() {
         return Vec::new();
     }
-    let mut lookup = BatchLookup::begin(store, account, mode).await;
+    let mut lookup = BatchLookup::begin(store, account, purpose, role).await;
     match Box::pin(lookup.run(queries)).await {
         Ok(results) => results,
         Err(error) => {
@@ -69,11 +74,15 @@ pub async fn ask_provider_about_payments(
 impl BatchLookup<'_> {
     async fn run(&mut self, queries: &[ProviderLookUpQuery]) -> Result<Vec<Evidence>, StoreError> {
         let subjects = self.read_subjects(queries).await?;
+        self.stored_ids = (queries
+            .iter()
+            .filter_map(|query| query.provider_ref.clone()))
+        .collect();
         let first_row = self.account.provider().first_row();
         let serial_ids = self.store.serial_ids(&self.links, first_row).await?;
 
         // Which charges does each payment have?
-        let found = Box::pin(shared::ask_together(self, subjects)).await;
+        let found = Box::pin(self.find_own_charges(subjects)).await;
         let found = Box::pin(self.follow_to_other_accounts(found)).await;
         let found = Box::pin(self.with_reported_charges(found)).await;
 
@@ -102,8 +111,8 @@ impl BatchLookup<'_> {
     ) -> OrderCharges<'q> {
         let coverage = self.coverage(&found);
         // A ticket still shows what was found. A change has to wait.
-        if self.mode.is_fresh()
-            && self.mode.purpose != LookupPurpose::Rehearsal
+        if self.purpose.is_fresh()
+            && self.purpose != LookupPurpose::Rehearsal
             && let Some(why) = self.why_list_is_missing(&found)
         {
             found.evidence.mark_incomplete(&why);
@@ -124,12 +133,12 @@ impl BatchLookup<'_> {
     /// Records in the evidence how far it can be trusted.
     fn conclude(&self, order: OrderCharges<'_>) -> Evidence {
         let (subject, mut evidence) = (order.subject, order.evidence);
-        if self.mode.purpose != LookupPurpose::OtherProvider {
+        if self.role == ProviderRole::Named {
             (self.store).remember_account(&subject.own.id, subject.sent.account.as_ref());
         }
         // A search shows the order's money, but not every attempt. So no change may take a sibling's charge for a proof
         // that this payment was never sent.
-        let needs_own_proof = self.mode.is_fresh() && subject.is_paid_only_by_sibling(&evidence);
+        let needs_own_proof = self.purpose.is_fresh() && subject.is_paid_only_by_sibling(&evidence);
         if let Some(OrderChargeSearchCoverage::Complete(proof)) = &order.coverage
             && !needs_own_proof
         {

@@ -1,11 +1,12 @@
 //! Lists the periods that a lookup lacks. It keeps the charges that no paid row records, and which periods are complete.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use payments::evidence::ObservedCharge;
-use payments::ids::ProviderAccount;
+use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
 use reconcile::{
     ChargeCollector, ListFailure, ListFailureKind, ListPositions, ListedCharge,
@@ -54,13 +55,16 @@ impl<'a> Listing<'a> {
 
     /// Lists periods of the rows' own account, newest first, until `budget` is used up.
     ///
-    /// The list has to show those of the `found` charges that were made in the listed periods.
+    /// The list has to show those of the `found` charges that were made in the listed periods. The result also has the
+    /// charges with the `stored` ids and the unrecorded ones, with all that the list has shown of them.
     pub async fn list_periods(
         mut self,
         periods: Vec<TimeWindow>,
         found: &[&ObservedCharge],
+        stored: &BTreeSet<ProviderRef>,
         budget: Duration,
-    ) -> Result<ProviderChargeCache, ReconciliationFailure> {
+    ) -> Result<(ProviderChargeCache, Vec<ObservedCharge>), ReconciliationFailure> {
+        self.collector.keep_whole(stored.clone());
         let (elapsed, provider) = (clock::stopwatch(), &self.context.provider);
         let mut periods = merge_touching_windows(periods);
         if !provider.can_filter_charge_list_by_time()
@@ -150,7 +154,7 @@ impl<'a> Listing<'a> {
             }
         }
         match self.collector.finish() {
-            Ok(evidence) => listed.evidence = evidence,
+            Ok((evidence, _)) => listed.evidence = evidence,
             Err(failure) => listed.failure = Some(failure.to_string()),
         }
         listed

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use super::ask_provider::ask_provider_about_payments;
-use super::mode::{LookupMode, LookupPurpose};
-use crate::account::ProviderAccountContext;
+use super::LookupPurpose;
+use super::ask_provider::{ProviderRole, ask_provider_about_payments};
+use crate::account::{MIN_PAYMENTS_TO_SHARE, ProviderAccountContext};
 use crate::service_store::ServiceStore;
 use payments::evidence::Evidence;
 use payments::query::ProviderLookUpQuery;
@@ -18,11 +18,13 @@ pub(crate) async fn ask_other_providers(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     mut lookups: Vec<(&ProviderLookUpQuery, &mut Evidence)>,
-    mode: LookupMode<'_>,
+    purpose: LookupPurpose,
 ) {
-    if mode.purpose == LookupPurpose::Rehearsal {
+    if purpose == LookupPurpose::Rehearsal {
         return;
     }
+    // A large plan or a report claims no absence about a payment with money, and leaves the rest to `check`.
+    let asks_about_all = !purpose.is_for_plan() || lookups.len() <= MIN_PAYMENTS_TO_SHARE;
     for other in providers {
         let elsewhere = lookups.iter_mut();
         let elsewhere: Vec<_> = elsewhere
@@ -35,8 +37,7 @@ pub(crate) async fn ask_other_providers(
         let findings = other.findings_in(store);
         let (mut queries, mut waiting) = (Vec::new(), Vec::new());
         for (query, own) in elsewhere {
-            // A large plan or a report claims no absence about a payment with money, and leaves the rest to `check`.
-            if mode.purpose == LookupPurpose::Ordinary
+            if asks_about_all
                 || !own.has_charge_that_moved_money()
                 || findings.iter().any(|finding| is_about(finding, query))
             {
@@ -44,10 +45,14 @@ pub(crate) async fn ask_other_providers(
                 waiting.push(own);
             }
         }
-        let mode = LookupMode::new(mode.freshness, LookupPurpose::OtherProvider);
         // Without the concrete type, callers stay within the compiler's recursion limit.
-        let asking: BoxFuture<'_, _> =
-            Box::pin(ask_provider_about_payments(store, other, &queries, mode));
+        let asking: BoxFuture<'_, _> = Box::pin(ask_provider_about_payments(
+            store,
+            other,
+            &queries,
+            purpose,
+            ProviderRole::Other,
+        ));
         for ((own, answer), query) in waiting.into_iter().zip(asking.await).zip(&queries) {
             own.add_other_provider(&answer, query);
         }

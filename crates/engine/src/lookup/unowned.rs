@@ -1,5 +1,6 @@
 //! Lists the charges of some periods that belong to none of our rows. It asks only for what `check` has not compared.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::listing::Listing;
@@ -36,9 +37,11 @@ pub(crate) async fn list_unowned_charges(
     let mut known = state.cached_provider_charges().clone();
     let gaps = known.unlisted_parts(&periods);
     if !gaps.is_empty() {
-        let listing = Listing::new(account, &state, None).list_periods(gaps, &[], TIME_LIMIT);
+        let stored = BTreeSet::new();
+        let listing =
+            Listing::new(account, &state, None).list_periods(gaps, &[], &stored, TIME_LIMIT);
         // After a failure the periods stay unlisted, which is all that the caller needs to know.
-        if let Ok(listed) = Box::pin(listing).await {
+        if let Ok((listed, _)) = Box::pin(listing).await {
             known.merge_all(&listed);
             account.add_evidence(&listed).await;
         }

@@ -9,7 +9,7 @@ use rehearsal::look_up::{RehearsedLookUpResult, judge_rehearsed_look_up};
 
 use super::SimulatedCrash;
 use crate::act::session::OperatorSession;
-use crate::lookup::mode::{EvidenceFreshness, LookupMode, LookupPurpose};
+use crate::lookup::LookupPurpose;
 use crate::lookup::{RecordWithLookup, look_up_idempotency_records};
 
 pub(super) struct JudgedLookup {
@@ -74,7 +74,7 @@ async fn look_up_once(
         &session.providers,
         &session.context.operator,
         crashed.into_iter().flatten().collect(),
-        LookupMode::new(EvidenceFreshness::Fresh, LookupPurpose::Rehearsal),
+        LookupPurpose::Rehearsal,
     ))
     .await;
     Ok(operations

@@ -3,7 +3,7 @@
 
 use crate::account::ProviderAccountContext;
 use crate::lookup;
-use crate::lookup::mode::LookupMode;
+use crate::lookup::LookupPurpose;
 use crate::lookup::{LookupRequest, has_adapter};
 use crate::service_store::ServiceStore;
 use guard::record_history::RecordWithHistory;
@@ -206,7 +206,7 @@ pub async fn look_up_support_case_payments(
             }
         }
     }
-    let results = lookup::look_up_payments(store, providers, requests, LookupMode::SAVED).await;
+    let results = lookup::look_up_payments(store, providers, requests, LookupPurpose::Ticket).await;
     for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
         match result {
             Ok(evidence) => {
@@ -328,6 +328,7 @@ fn provider_query_for_charge(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        siblings: 0,
         needs_request_key: false,
     };
     Some((Some(known.provider.clone()), query))
@@ -356,6 +357,7 @@ pub(crate) fn provider_query_for_payment(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        siblings: 0,
         needs_request_key: false,
     };
     Some((row.provider.clone(), query))
@@ -388,6 +390,7 @@ fn provider_query_for_settlement_line(
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        siblings: 0,
         needs_request_key: false,
     };
     Some((Some(ProviderName::new(id.scope.as_str())), query))

@@ -1,7 +1,8 @@
 //! Looks up the open payments in the background, so that the first screen can say what happened
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
-use crate::lookup::mode::LookupMode;
+use crate::account::MIN_PAYMENTS_TO_SHARE;
+use crate::lookup::LookupPurpose;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -242,12 +243,18 @@ impl LookupWorker {
         .await;
         let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
+        // A page shows more of a few payments, and nobody reads the pages of many.
+        let purpose = if ids.len() < MIN_PAYMENTS_TO_SHARE {
+            LookupPurpose::Ticket
+        } else {
+            LookupPurpose::Plan
+        };
         let looked_up = look_up_idempotency_records(
             &self.store,
             &self.providers,
             &self.context.operator,
             records,
-            LookupMode::SAVED,
+            purpose,
         )
         .await;
         let mut records: Vec<_> = looked_up

@@ -37,7 +37,7 @@ impl Armed {
         };
         lookup_hash_input(before) == lookup_hash_input(last_look)
             && counted.into_iter().all(|charge| has_charge(before, charge))
-            && incomplete_lookup_reasons(before) == incomplete_lookup_reasons(last_look)
+            && is_as_complete(last_look, before)
     }
 
     /// Abandons the planned change. The returned action changes no payment, and only stores the provider lookup that
@@ -87,14 +87,25 @@ fn has_charge(before: &Evidence, now: &ObservedCharge) -> bool {
     })
 }
 
-/// For a provider lookup that found charges, returns the two reasons why it may have missed another: whether a request
-/// failed, and whether it relied on a source that can lag, such as a search index.
-fn incomplete_lookup_reasons(evidence: &Evidence) -> Option<(bool, AbsenceCertainty)> {
+/// Whether the final lookup has no doubt that the earlier one did not have. It may have fewer, because the two can have
+/// read the provider in different ways.
+fn is_as_complete(last_look: &Evidence, before: &Evidence) -> bool {
+    let (Some(now), Some(then)) = (doubts(last_look), doubts(before)) else {
+        return doubts(last_look) == doubts(before);
+    };
+    now.into_iter().zip(then).all(|(now, then)| then || !now)
+}
+
+/// For a lookup that found charges, says whether a request has failed, and whether its source may have missed a charge.
+fn doubts(evidence: &Evidence) -> Option<[bool; 2]> {
     let LookupOutcome::Found {
         unanswered, others, ..
     } = &evidence.outcome
     else {
         return None;
     };
-    Some((unanswered.is_some(), *others))
+    Some([
+        unanswered.is_some(),
+        *others == AbsenceCertainty::MayHaveMissed,
+    ])
 }

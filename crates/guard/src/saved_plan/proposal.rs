@@ -27,17 +27,6 @@ const PROOF_ADVICE: &str = "This lookup is not stored, so it does not count as p
 const STATEMENT_ADVICE: &str =
     "To end it now, state what the provider's portal shows with unstuck resume --stated FILE.";
 
-const LEFT_TO_RUN: &str = "The run will check for a second charge, a refund and a dispute. A second charge from the hour \
-    before the run may be left for check to find.";
-
-/// How much the lookup of a proposal has asked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LookupDepth {
-    Usual,
-    /// Only the provider's search index has shown the charge, so the run has to rule out a second one.
-    SearchIndex,
-}
-
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -72,7 +61,6 @@ pub struct ProposedRecoveryStep {
     pub(super) missing_setup: Option<&'static str>,
     /// Whether it is left out only because the plan is for another step.
     pub(super) has_other_step: bool,
-    pub(super) depth: LookupDepth,
     pub assumptions: Option<PlanAssumptions>,
     pub unwanted_retry: Option<UnwantedRetry>,
     /// The charges that have to be recorded for other payments before this one's `none` is written.
@@ -94,11 +82,6 @@ impl ProposedRecoveryStep {
         context: &OperatorContext,
         now: Now,
     ) -> Self {
-        let depth = if lookup.is_from_search_index() {
-            LookupDepth::SearchIndex
-        } else {
-            LookupDepth::Usual
-        };
         let kept = lookup.kept_for_request();
         record.add_unstored_lookup(lookup);
         let is_open = record.detail.record.status != RecordStatus::Done;
@@ -122,7 +105,6 @@ impl ProposedRecoveryStep {
             order_code: rows.step_facts.order_code.clone(),
             order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
             state,
-            depth,
             too_much: balance.and_then(|balance| balance.too_much()),
             is_acknowledged: record.is_acknowledged(),
             unwanted_retry: UnwantedRetry::find(&record),
@@ -135,9 +117,6 @@ impl ProposedRecoveryStep {
             && step.statement().is_none()
         {
             step.lookup = Some(Box::new(kept));
-        }
-        if depth == LookupDepth::SearchIndex && proposal.planned.is_some() {
-            proposal.why = format!("{} {LEFT_TO_RUN}", proposal.why);
         }
         if is_left_to_statement && proposal.planned.is_none() {
             proposal.why = format!("{} {STATEMENT_ADVICE}", proposal.why);
@@ -258,7 +237,6 @@ impl ProposedRecoveryStep {
             is_acknowledged: false,
             missing_setup: None,
             has_other_step: false,
-            depth: LookupDepth::Usual,
             unwanted_retry: None,
             assumptions: None,
             after: Vec::new(),

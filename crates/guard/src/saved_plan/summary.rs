@@ -7,7 +7,6 @@ use payments::pool::StatementRow;
 use payments::resume::ResumeKind;
 use serde::{Deserialize, Serialize};
 
-use super::proposal::LookupDepth;
 use super::{LeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
 use crate::payment_state::PaymentState;
@@ -46,9 +45,6 @@ pub struct PlanSummary {
     /// The payments that were looked up and are not part of the plan.
     pub exceptions: Vec<Subtotal>,
     pub needing_approval: usize,
-    /// The number of planned payments for which only the run can rule out a second charge.
-    #[serde(default, skip_serializing_if = "super::is_zero")]
-    pub checked_by_run: usize,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons_for_approval: Vec<String>,
     /// What the plan's corrections change and what was not checked, each with the number of its payments.
@@ -257,7 +253,6 @@ impl PlanSummary {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
                 Subtotal::add_payment(&mut summary.planned, (proposal.step.in_plan(), None), money);
-                summary.checked_by_run += usize::from(proposal.depth == LookupDepth::SearchIndex);
                 summary.needing_approval +=
                     usize::from(proposal.approval != ApprovalRequirement::No);
                 if summary.command.is_none() && !step.resends_webhook() {

@@ -156,6 +156,7 @@ impl PaidPaymentSample {
             account: self.account.clone(),
             tenant: None,
             has_paid_sibling: false,
+            siblings: 0,
             needs_request_key: false,
             operator: Operator::new("calibration"),
         }

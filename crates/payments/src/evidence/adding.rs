@@ -146,16 +146,7 @@ impl Evidence {
             .any(|step| step.asked == LookupSubject::SavedEvidence)
     }
 
-    /// Records that a charge was taken from the provider's search index, and was not read again.
-    pub fn mark_as_from_search_index(&mut self) {
-        self.steps.push(LookupTraceEntry {
-            asked: LookupSubject::SearchIndex,
-            answered: "it may lack a new charge, a refund or a dispute".to_owned(),
-            ..LookupTraceEntry::default()
-        });
-    }
-
-    /// Whether the lookup relies on the search index alone. Like saved evidence, that never supports a write.
+    /// Whether a stored lookup relies on the search index alone. Like saved evidence, that never supports a write.
     pub fn is_from_search_index(&self) -> bool {
         self.steps
             .iter()

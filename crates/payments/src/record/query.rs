@@ -28,6 +28,7 @@ impl ProviderLookUpQuery {
                 to: last,
             }),
             account: None,
+            siblings: detail.siblings.len(),
             has_paid_sibling: siblings.any(|payment| payment.status == PaymentStatus::Succeeded),
             needs_request_key: detail.rows.is_record_open
                 && detail.provider_key.is_some()

@@ -416,6 +416,7 @@ mod tests {
             account: None,
             tenant: None,
             has_paid_sibling: false,
+            siblings: 0,
             needs_request_key: false,
         }
     }

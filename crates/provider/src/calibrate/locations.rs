@@ -13,6 +13,7 @@ use payments::time::Seconds;
 use crate::adapter::Adapter;
 use crate::http::HttpProvider;
 use crate::inspect::WrapperObjectsToFetch;
+use crate::lookup::ask::ListedSamples;
 use crate::response::read::ParsedCharge;
 
 /// The maximum number of payments whose charge is fetched by id because it is missing from the charge lists of the
@@ -56,6 +57,7 @@ impl HttpProvider {
                         id,
                         row.account.as_ref(),
                         WrapperObjectsToFetch::Used,
+                        &ListedSamples::default(),
                         &mut Vec::new(),
                     )
                     .await

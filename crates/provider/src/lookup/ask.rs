@@ -14,9 +14,9 @@ mod pages;
 mod parent;
 mod parts;
 mod period;
-mod prefetch;
 mod request;
 mod response;
+mod samples;
 mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,6 +51,7 @@ use together::ChargeListCache;
 pub use account_list::MAX_REFUND_OR_DISPUTE_LIST_PAGES;
 pub use listing::{ChargeListCursor, ChargePageBatch, RefundAndDisputeListResult};
 pub use response::{Completeness, LookupResponse, no_response, refers_to_unknown};
+pub use samples::ListedSamples;
 pub use together::MAX_CONCURRENT_LOOKUPS;
 
 const ANOTHER_CHARGE: &str = "the provider returned another charge than the requested one";

@@ -268,6 +268,13 @@ fn parse_whole(
     Ok((whole, release))
 }
 
+/// A listed charge may name its customer only on the object that it refers to, if the response includes that.
+fn read_customer(json: &Json, fields: &ObjectFieldPointers) -> Option<String> {
+    let included = fields.refers_to.iter().filter_map(|at| json.value_at(at));
+    (std::iter::once(json).chain(included))
+        .find_map(|object| text_at(object, fields.customer.as_ref()))
+}
+
 /// Reads the optional details. One that cannot be read is left out, and the charge is still evidence.
 fn parse_details(
     adapter: &Adapter,
@@ -277,7 +284,7 @@ fn parse_details(
 ) -> ChargeDetails {
     let fields = &object.fields;
     let mut details = ChargeDetails {
-        customer: text_at(json, fields.customer.as_ref()),
+        customer: read_customer(json, fields),
         card: text_at(json, fields.card.as_ref()),
         email: fields.email.iter().find_map(|at| text_at(json, Some(at))),
         paid_at: time_at(adapter, json, fields.paid_at.as_ref()),

@@ -57,6 +57,7 @@ fn query() -> ProviderLookUpQuery {
         account: None,
         tenant: None,
         has_paid_sibling: false,
+        siblings: 0,
         needs_request_key: false,
     }
 }

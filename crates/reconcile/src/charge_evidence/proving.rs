@@ -40,16 +40,6 @@ pub enum OrderSearchResult {
 }
 
 impl OrderSearchResult {
-    /// Returns this result for a lookup that began so long after the search. It lacks the charges of that time too.
-    #[must_use]
-    pub fn made_earlier_by(self, time: Seconds) -> Self {
-        let lag = Seconds(self.search_index_lag().0.saturating_add(time.0));
-        match self {
-            Self::Paid { .. } => Self::Paid { lag },
-            Self::NotPaid { .. } => Self::NotPaid { lag },
-        }
-    }
-
     fn search_index_lag(self) -> Seconds {
         let (Self::Paid { lag } | Self::NotPaid { lag }) = self;
         lag

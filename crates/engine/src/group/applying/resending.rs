@@ -41,6 +41,7 @@ impl<'a> ApplyPlanJob<'a> {
         let at_once = self.session.store.resend_at_once();
         let mut rest = changes.into_iter();
         let mut sent = Vec::new();
+        let has_canary = self.trial == Trial::Untried;
         while self.halted.is_none() && !self.is_postponed && rest.len() > 0 {
             let (size, tolerated) = match self.trial {
                 Trial::Untried => (1, 0),
@@ -50,10 +51,10 @@ impl<'a> ApplyPlanJob<'a> {
                 }
                 Trial::Working { .. } => (at_once, 0),
             };
-            let check = if self.trial == Trial::Untried || lookup_age() > MAX_LOOKUP_AGE {
-                FinalProviderCheck::Separate(self.lookup_mode())
+            let check = if has_canary || lookup_age() > MAX_LOOKUP_AGE {
+                FinalProviderCheck::Separate(self.lookup_purpose())
             } else {
-                self.final_check_in_batch()
+                FinalProviderCheck::StoredLookup
             };
             let (mut slots, armed): (Vec<_>, Vec<_>) = rest.by_ref().take(size).unzip();
             let borrowed = slots.iter_mut().map(|slot| &mut **slot).collect();

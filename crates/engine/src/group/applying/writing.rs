@@ -1,7 +1,10 @@
 //! Sends the changes of a batch. The first of each kind goes alone, and is checked before the others follow.
+//!
+//! Every change directly follows a reading of the provider. So where a canary has come between the lookup of a batch and its
+//! other changes, those get a final check of their own.
 
 use guard::plan::{Armed, planned_external_command};
-use guard::saved_plan::{PlanStepResult, PlanStepStatus, SMALL_PLAN_MAX_STEPS};
+use guard::saved_plan::{PlanStepResult, PlanStepStatus};
 use payments::next_step::NextStep;
 use payments::resume::ResumeKind;
 use store::MAX_SHARED_RESUMES;
@@ -10,7 +13,6 @@ use super::{ApplyPlanJob, PlanStepWithResult, UNEXPECTED_RESULT_STOP_MESSAGE, WA
 use crate::act::executor::FinalProviderCheck;
 use crate::act::session::RecordProcessingError;
 use crate::group::canary::{CanaryCheck, RulesSatisfiedBeforeChange};
-use crate::lookup::mode::LookupMode;
 
 impl<'a> ApplyPlanJob<'a> {
     pub(super) async fn apply_changes(
@@ -19,6 +21,7 @@ impl<'a> ApplyPlanJob<'a> {
     ) {
         let mut slots = Vec::new();
         let mut together = Vec::new();
+        let mut check = FinalProviderCheck::StoredLookup;
         let (resends, changes): (Vec<_>, Vec<_>) = changes
             .into_iter()
             .partition(|(slot, _)| slot.step.resends_webhook());
@@ -34,6 +37,7 @@ impl<'a> ApplyPlanJob<'a> {
                 self.is_postponed = true;
             } else if has_command || !self.verified.contains(&slot.step.kind()) {
                 Box::pin(self.apply_canary_change(slot, armed)).await;
+                check = FinalProviderCheck::Separate(self.lookup_purpose());
             } else {
                 slots.push(slot);
                 together.push(armed);
@@ -42,15 +46,15 @@ impl<'a> ApplyPlanJob<'a> {
         if self.halted.is_some() || slots.is_empty() {
             return;
         }
-        Box::pin(self.apply_together(slots, together)).await;
+        Box::pin(self.apply_together(slots, together, check)).await;
     }
 
     async fn apply_together(
         &self,
         mut slots: Vec<&mut PlanStepWithResult<'a>>,
         mut together: Vec<Armed>,
+        check: FinalProviderCheck,
     ) {
-        let check = self.final_check_in_batch();
         let mut changed = 0;
         while !slots.is_empty() {
             let mut count = slots.len();
@@ -65,14 +69,6 @@ impl<'a> ApplyPlanJob<'a> {
         }
     }
 
-    pub(super) fn final_check_in_batch(&self) -> FinalProviderCheck {
-        if self.plan.steps().len() <= SMALL_PLAN_MAX_STEPS {
-            FinalProviderCheck::Separate(LookupMode::FRESH)
-        } else {
-            FinalProviderCheck::StoredLookup
-        }
-    }
-
     /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
     /// that the payment satisfied before.
     async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
@@ -84,7 +80,7 @@ impl<'a> ApplyPlanJob<'a> {
         } else {
             Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
         };
-        let check = FinalProviderCheck::Separate(self.lookup_mode());
+        let check = FinalProviderCheck::Separate(self.lookup_purpose());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         if has_command {

@@ -138,6 +138,7 @@ fn provider_query_for_payment_row(row: &PaymentRow) -> ProviderLookUpQuery {
         account: row.account.clone(),
         tenant: None,
         has_paid_sibling: false,
+        siblings: 0,
         needs_request_key: false,
         operator: Operator::new("live reconciliation"),
     }

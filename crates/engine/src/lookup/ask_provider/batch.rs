@@ -3,28 +3,31 @@
 //! A calibration searches for payments that are known to be paid, to test that a lookup finds them. Each one also learns the
 //! links, which are the fields of a charge that hold our ids, so that a hand-written configuration gets them too.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use payments::calibration::ProviderCalibrationReport;
 use payments::evidence::{Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge};
-use payments::ids::ProviderAccount;
+use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeFieldLinks;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::time::Instant;
 use reconcile::{ProviderChargeCache, ReconciliationFailure, ReconciliationState};
 
+use super::ProviderRole;
 use crate::account::ProviderAccountContext;
 use crate::account::calibration::calibrate_provider;
 use crate::clock;
+use crate::lookup::LookupPurpose;
 use crate::lookup::listing::Listing;
-use crate::lookup::mode::{EvidenceFreshness, LookupMode};
 use crate::service_store::ServiceStore;
 
 /// One provider lookup of several payments.
 pub(super) struct BatchLookup<'a> {
     pub store: &'a ServiceStore,
     pub account: &'a ProviderAccountContext,
-    pub mode: LookupMode<'a>,
+    pub purpose: LookupPurpose,
+    pub role: ProviderRole,
     pub calibration: LookUpCalibrationResult,
     pub links: ChargeFieldLinks,
     pub asked_at: Instant,
@@ -33,43 +36,42 @@ pub(super) struct BatchLookup<'a> {
     pub known: ProviderChargeCache,
     /// Only what this lookup has found. It is added to the account's evidence at the end.
     pub learned: ProviderChargeCache,
+    /// The charge ids that the payments' rows store.
+    pub stored_ids: BTreeSet<ProviderRef>,
+    /// Those charges and the unrecorded ones, as this lookup has listed them, by each of their ids.
+    pub listed: BTreeMap<ProviderRef, Arc<ObservedCharge>>,
     /// The reason why the provider's charges could not be listed for some periods.
     pub list_failure: Option<ReconciliationFailure>,
     /// The time from which the hour by which a search may lag is listed. A busy shop cannot list all of it.
     pub backlog_start: Instant,
 }
 
-/// Does what every lookup begins with. The account keeps the results, so a caller may do this ahead.
-pub(crate) async fn load_state_and_calibrate(
-    store: &ServiceStore,
-    account: &ProviderAccountContext,
-    freshness: EvidenceFreshness,
-) -> ProviderCalibrationReport {
-    account.ensure_state_loaded().await;
-    if freshness == EvidenceFreshness::Saved {
-        account.reuse_saved_calibration();
-    }
-    calibrate_provider(store, account.provider()).await
-}
-
 impl<'a> BatchLookup<'a> {
     pub async fn begin(
         store: &'a ServiceStore,
         account: &'a ProviderAccountContext,
-        mode: LookupMode<'a>,
+        purpose: LookupPurpose,
+        role: ProviderRole,
     ) -> Self {
-        let report = load_state_and_calibrate(store, account, mode.freshness).await;
+        account.ensure_state_loaded().await;
+        if !purpose.is_fresh() {
+            account.reuse_saved_calibration();
+        }
+        let report = calibrate_provider(store, account.provider()).await;
         let state = account.store_calibration_and_clone_state(&report);
         Self {
             store,
             account,
-            mode,
+            purpose,
+            role,
             calibration: report.calibration,
             links: account.provider().charge_fields_holding_our_ids(),
             asked_at: clock::now().0,
             known: state.cached_provider_charges().clone(),
             state,
             learned: ProviderChargeCache::default(),
+            stored_ids: BTreeSet::new(),
+            listed: BTreeMap::new(),
             list_failure: None,
             backlog_start: Instant::MIN_UTC,
         }
@@ -78,10 +80,7 @@ impl<'a> BatchLookup<'a> {
     /// The next lookup for a ticket goes on where this one stopped. One that precedes a change must still be recent when
     /// the change is made.
     pub fn listing_time_limit(&self) -> Duration {
-        match self.mode.freshness {
-            EvidenceFreshness::Saved => Duration::from_secs(20),
-            EvidenceFreshness::Fresh => Duration::from_secs(45),
-        }
+        Duration::from_secs(if self.purpose.is_fresh() { 45 } else { 20 })
     }
 
     /// Lists the provider's charges in these periods. The list has to show those of `found` that were made in them.
@@ -96,8 +95,14 @@ impl<'a> BatchLookup<'a> {
             return;
         }
         let listing = Listing::new(self.account, &self.state, account);
-        match Box::pin(listing.list_periods(periods, found, budget)).await {
-            Ok(listed) => self.learn(&listed),
+        match Box::pin(listing.list_periods(periods, found, &self.stored_ids, budget)).await {
+            Ok((evidence, charges)) => {
+                self.learn(&evidence);
+                for charge in charges.into_iter().map(Arc::new) {
+                    let ids = charge.aliases.iter().chain([&charge.provider_ref]);
+                    (self.listed).extend(ids.map(|id| (id.clone(), Arc::clone(&charge))));
+                }
+            }
             Err(problem) => self.list_failure = Some(problem),
         }
     }

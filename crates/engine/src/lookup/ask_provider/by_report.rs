@@ -12,7 +12,7 @@ use payments::time::Seconds;
 use store::operations::reported_charges::ReportedCharge;
 
 use super::{BatchLookup, OwnCharges};
-use crate::lookup::mode::LookupPurpose;
+use crate::lookup::LookupPurpose;
 
 impl BatchLookup<'_> {
     pub(super) async fn with_reported_charges<'q>(
@@ -21,7 +21,7 @@ impl BatchLookup<'_> {
     ) -> Vec<OwnCharges<'q>> {
         let provider = self.account.provider();
         // A rehearsal asks whether the provider alone leads to the charge.
-        if self.mode.purpose == LookupPurpose::Rehearsal || !provider.can_fetch_charge_by_id() {
+        if self.purpose == LookupPurpose::Rehearsal || !provider.can_fetch_charge_by_id() {
             return all;
         }
         let unpaid = |found: &OwnCharges<'q>| {

@@ -109,7 +109,7 @@ impl BatchLookup<'_> {
             }
         }
         let unlinked: Vec<AccountCharge> = unlinked.into_values().collect();
-        find_ties(self.account, &unlinked, self.mode.freshness).await
+        find_ties(self.account, &unlinked, self.purpose.freshness()).await
     }
 
     fn is_own(&self, tie: &KeyTie, subject: &Subject<'_>) -> bool {

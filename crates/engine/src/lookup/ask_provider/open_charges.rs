@@ -4,9 +4,13 @@ use std::collections::BTreeMap;
 
 use payments::evidence::{ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
 use reconcile::{CandidateCharge, CandidateMatchStrength};
 
+use super::periods::{sales_for, time_of};
+use super::together::{LIST_OF_ORDER, found_only, holds_price};
 use super::{BatchLookup, OwnCharges};
+use crate::account::MIN_PAYMENTS_TO_SHARE;
 
 /// The maximum number of open charges that are fetched from the provider during the lookup of one payment.
 const MAX_OPEN_CHARGES_READ: usize = 25;
@@ -14,31 +18,66 @@ const MAX_OPEN_CHARGES_READ: usize = 25;
 /// The listed charges that no paid row records, and that may belong to one payment's order.
 pub(super) type OpenCharges = Vec<CandidateCharge>;
 
-pub(super) type ReadingsById = BTreeMap<(Option<ProviderAccount>, ProviderRef), Evidence>;
+const SALES_PER_PAGE: u64 = 100;
+
+type ChargeKey = (Option<ProviderAccount>, ProviderRef);
+
+pub(super) type ReadingsById = BTreeMap<ChargeKey, Evidence>;
+
+/// The charges that have to be read again, each with a payment that it may belong to.
+type WantedCharges<'c> = BTreeMap<ChargeKey, (&'c ProviderLookUpQuery, &'c ObservedCharge)>;
 
 impl BatchLookup<'_> {
     pub(super) async fn read_open_charges(
-        &self,
+        &mut self,
         all: &[OwnCharges<'_>],
     ) -> (Vec<OpenCharges>, ReadingsById) {
         let mut open: Vec<OpenCharges> = all.iter().map(|found| self.open_charges(found)).collect();
         self.drop_charges_of_other_payments(all, &mut open).await;
-        let mut queries = BTreeMap::new();
+        let mut wanted = BTreeMap::new();
         for (found, open) in all.iter().zip(&open) {
             let sent = &found.subject.sent;
             let open = open.iter().take(MAX_OPEN_CHARGES_READ);
-            for charge in found
-                .unconfirmed_charges()
-                .chain(open.map(|open| &open.charge))
-            {
+            for charge in (found.unconfirmed_charges()).chain(open.map(|open| &open.charge)) {
                 let key = (sent.account.clone(), charge.provider_ref.clone());
-                queries.insert(key, sent.for_single_charge(charge));
+                wanted.insert(key, (sent, charge));
             }
         }
-        let (keys, queries): (Vec<_>, Vec<_>) = queries.into_iter().unzip();
+        let mut readings = Box::pin(self.read_from_lists(&wanted)).await;
+        let (keys, queries): (Vec<_>, Vec<_>) = (wanted.into_iter())
+            .filter(|(key, _)| !readings.contains_key(key))
+            .map(|(key, (sent, charge))| (key, sent.for_single_charge(charge)))
+            .unzip();
         let provider = self.account.provider();
-        let readings = Box::pin(provider.fetch_current_charge_states(&queries)).await;
-        (open, keys.into_iter().zip(readings).collect())
+        let by_id = Box::pin(provider.fetch_current_charge_states(&queries)).await;
+        readings.extend(keys.into_iter().zip(by_id));
+        (open, readings)
+    }
+
+    /// Reads many paid charges from the list of their time, unless that has more pages than they are.
+    async fn read_from_lists(&mut self, wanted: &WantedCharges<'_>) -> ReadingsById {
+        if wanted.len() < MIN_PAYMENTS_TO_SHARE || !self.can_lists_show_whole_charges().await {
+            return ReadingsById::new();
+        }
+        let unlisted: Vec<TimeWindow> = (wanted.iter())
+            .filter(|((account, id), _)| account.is_none() && !self.listed.contains_key(id))
+            .filter_map(|(_, (_, charge))| time_of(charge))
+            .collect();
+        let most = sales_for(unlisted.len(), SALES_PER_PAGE);
+        if let Some(weighed) = self.weigh(unlisted, most).await {
+            self.list_weighed(weighed).await;
+        }
+        let mut readings = ReadingsById::new();
+        for (key @ (_, id), (sent, _)) in wanted {
+            if let Some(charge) = self.listed.get(id)
+                && holds_price(charge, sent)
+            {
+                let mut reading = self.evidence_without_request(sent, found_only(charge));
+                reading.note_step(LIST_OF_ORDER, "200".to_owned());
+                readings.insert(key.clone(), reading);
+            }
+        }
+        readings
     }
 
     fn open_charges(&self, found: &OwnCharges<'_>) -> OpenCharges {

@@ -14,9 +14,8 @@ use reconcile::{
     ListFailureKind, OrderSearchResult, ReconciliationFailure, merge_touching_windows,
 };
 
-use super::own_charges::NewestCharges;
 use super::{BatchLookup, OwnCharges, Subject};
-use crate::lookup::mode::LookupPurpose;
+use crate::lookup::LookupPurpose;
 
 /// A rehearsal searches for further charges of the paid orders that began within this period before its newest one. That
 /// tries the provider's list without reading weeks of it.
@@ -54,7 +53,7 @@ impl BatchLookup<'_> {
     fn proof_request_after_lookup<'s>(&self, found: &'s OwnCharges<'_>) -> AbsenceProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if self.mode.is_fresh()
+        let accepts = if self.purpose.is_fresh()
             && (!found.evidence.has_charge_that_moved_money()
                 || found.subject.is_paid_only_by_sibling(&found.evidence))
         {
@@ -69,7 +68,7 @@ impl BatchLookup<'_> {
     /// that is about to be marked as paid.
     pub(super) fn searches_order_of(&self, found: &OwnCharges<'_>) -> bool {
         let is_trusted = !matches!(self.calibration, LookUpCalibrationResult::Failed { .. });
-        found.provider_responded() && (is_trusted || (self.mode.is_fresh() && found.is_paid()))
+        found.provider_responded() && (is_trusted || (self.purpose.is_fresh() && found.is_paid()))
     }
 
     /// Lists and calibrates what [`Self::coverage`] still needs for these payments.
@@ -85,9 +84,7 @@ impl BatchLookup<'_> {
         let beginnings = answered.iter().map(|found| found.subject.life.began_at);
         let newest = beginnings.max();
         let mut listed = answered.clone();
-        listed.retain(|found| {
-            found.newest_charges == NewestCharges::Wanted && !self.is_settled_history(found, newest)
-        });
+        listed.retain(|found| !self.is_settled_history(found, newest));
         self.backlog_start = self.start_of_listable_backlog(&listed).await;
         for found in listed {
             let (periods, charges) = missing
@@ -129,16 +126,13 @@ impl BatchLookup<'_> {
 
     /// Says why a period that may hold a further charge of the order is still not listed.
     pub(super) fn why_list_is_missing(&self, found: &OwnCharges<'_>) -> Option<String> {
-        if found.newest_charges == NewestCharges::LeftToRun
-            || !self.searches_order_of(found)
-            || self.unlisted_periods(found).is_empty()
-        {
+        if !self.searches_order_of(found) || self.unlisted_periods(found).is_empty() {
             return None;
         }
         match &self.list_failure {
             Some(_) if self.is_list_rejected() && found.search.is_none() => None,
             Some(why) => Some(format!("the charges could not be listed: {why}")),
-            None if self.mode.purpose == LookupPurpose::Rehearsal => None,
+            None if self.purpose == LookupPurpose::Rehearsal => None,
             None => Some("there was no time to list the charges".to_owned()),
         }
     }
@@ -161,9 +155,19 @@ impl BatchLookup<'_> {
         backlog.map_or_default(|backlog| self.known.periods_still_to_list(backlog, &request))
     }
 
-    /// Returns the time from which the unlisted backlog has few enough sales to be listed.
+    /// Returns the time from which the backlog has few enough sales to be listed.
     async fn start_of_listable_backlog(&self, all: &[&OwnCharges<'_>]) -> Instant {
-        let gaps = all.iter().flat_map(|found| self.unlisted_backlog(found));
+        if all
+            .iter()
+            .all(|found| self.unlisted_backlog(found).is_empty())
+        {
+            return Instant::MIN_UTC;
+        }
+        // What is listed already counts too. Otherwise each batch of a plan would list as many sales again.
+        let requests = all
+            .iter()
+            .map(|found| self.proof_request_after_lookup(found));
+        let gaps = requests.filter_map(|request| request.period_of_search_backlog());
         let mut parts = Vec::new();
         for mut gap in merge_touching_windows(gaps).into_iter().rev() {
             while gap.from < gap.to {
@@ -171,9 +175,6 @@ impl BatchLookup<'_> {
                 parts.push(TimeWindow { to, ..gap });
                 gap.from = to;
             }
-        }
-        if parts.is_empty() {
-            return Instant::MIN_UTC;
         }
         let counts = self.store.count_paid_payments(&parts).await;
         let mut sales = 0;
@@ -199,7 +200,7 @@ impl BatchLookup<'_> {
 
     /// Whether a rehearsal has found the paid charge of a payment that is much older than its newest one.
     fn is_settled_history(&self, found: &OwnCharges<'_>, newest: Option<Instant>) -> bool {
-        self.mode.purpose == LookupPurpose::Rehearsal
+        self.purpose == LookupPurpose::Rehearsal
             && newest.is_some_and(|at| REHEARSED_PERIOD.after(found.subject.life.began_at) < at)
             && found.is_paid()
     }
@@ -257,7 +258,7 @@ impl BatchLookup<'_> {
         rows
     }
 
-    pub(super) async fn calibrate_charge_search(&mut self, all: &[&OwnCharges<'_>]) {
+    async fn calibrate_charge_search(&mut self, all: &[&OwnCharges<'_>]) {
         let is_paid = |search| matches!(search, Some(OrderSearchResult::Paid { .. }));
         let is_needed = |found: &&OwnCharges<'_>| {
             found.search.is_some()

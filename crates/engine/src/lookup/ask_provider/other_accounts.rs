@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use super::{BatchLookup, OwnCharges, Subject};
+use crate::account::EvidenceFreshness;
 use crate::clock;
 use crate::lookup::connected::{ID_SEARCH_TIME_LIMIT, KnownAccounts};
 use crate::lookup::listing::Listing;
-use crate::lookup::mode::EvidenceFreshness;
 use payments::evidence::{ChargeStatusClass, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::TimeWindow;
@@ -102,7 +102,7 @@ impl BatchLookup<'_> {
 
     /// Returns the parts of the life of a payment's order that have not been listed on one account.
     fn unlisted_on(&self, account: &ProviderAccount, subject: &Subject<'_>) -> Vec<TimeWindow> {
-        let accepted = match self.mode.freshness {
+        let accepted = match self.purpose.freshness() {
             EvidenceFreshness::Saved => ChargeListingOrigin::Saved,
             EvidenceFreshness::Fresh => ChargeListingOrigin::ThisProcess,
         };

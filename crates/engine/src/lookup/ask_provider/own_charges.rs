@@ -11,8 +11,7 @@ use payments::time::Instant;
 use provider::{AttemptPeriodListing, LookUpReply};
 use reconcile::{CandidateMatchStrength, LookedUpPayment, OrderSearchResult};
 
-use super::BatchLookup;
-use crate::lookup::mode::LookupPurpose;
+use super::{BatchLookup, ProviderRole};
 
 /// A payment that is being looked up.
 #[derive(Clone)]
@@ -33,16 +32,8 @@ pub(super) struct OwnCharges<'q> {
     /// The charges whose data may be out of date, so that they have to be read by their ids.
     pub unconfirmed: Vec<ProviderRef>,
     pub unlinked_declines: Vec<ObservedCharge>,
-    pub newest_charges: NewestCharges,
     /// The reason why a connected account may have a charge that this lookup has not seen.
     pub left_out: Option<String>,
-}
-
-/// Who lists the charges that are too new for the search index.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum NewestCharges {
-    Wanted,
-    LeftToRun,
 }
 
 impl Subject<'_> {
@@ -63,7 +54,6 @@ impl<'q> OwnCharges<'q> {
             search: reply.search,
             unconfirmed: reply.unconfirmed,
             unlinked_declines: reply.unlinked_declines,
-            newest_charges: NewestCharges::Wanted,
             left_out: None,
         }
     }
@@ -98,7 +88,7 @@ impl BatchLookup<'_> {
         };
         let mut subjects = Vec::new();
         for (own, mut sent) in queries.iter().zip(all_sent) {
-            if self.mode.purpose == LookupPurpose::OtherProvider {
+            if self.role == ProviderRole::Other {
                 sent.query.account = None;
             }
             if let (None, Some(id)) = (&sent.query.account, &own.provider_ref) {
@@ -141,11 +131,10 @@ impl BatchLookup<'_> {
         all.into_iter().map(|(_, found)| found).collect()
     }
 
-    /// In a busy shop, the list of the time of the attempts takes hundreds of pages. It is skipped there, and in the run of
-    /// a large plan, once the payment's charge is known.
+    /// In a busy shop, the list of the time of the attempts takes hundreds of pages. It is skipped there once the
+    /// payment's charge is known.
     fn may_skip_attempt_period(&self, subject: &Subject<'_>) -> bool {
-        let is_large_run = self.mode.is_fresh() && self.mode.is_for_large_plan();
-        if !self.state.is_high_volume_shop() && !is_large_run {
+        if !self.state.is_high_volume_shop() {
             return false;
         }
         let candidates = self.known.candidate_charges(&self.candidate_query(subject));

@@ -9,8 +9,8 @@ use payments::time::{Instant, Seconds};
 
 use crate::account::ProviderAccountContext;
 
-/// The age up to which a charge that was read ahead is used. It also limits a saved charge where changes are not known.
-pub(super) const MAX_READING_AGE: Seconds = Seconds(300);
+/// How far the provider's clock may differ from ours.
+const CLOCK_MARGIN: Seconds = Seconds(300);
 
 pub(super) enum Changes {
     Listed(BTreeSet<ProviderRef>),
@@ -31,9 +31,8 @@ impl Changes {
             return Self::NotKnown;
         }
         let window = TimeWindow {
-            from: MAX_READING_AGE.before(oldest),
-            // The provider's clock may be ahead of ours.
-            to: MAX_READING_AGE.after(now),
+            from: CLOCK_MARGIN.before(oldest),
+            to: CLOCK_MARGIN.after(now),
         };
         match account
             .provider()

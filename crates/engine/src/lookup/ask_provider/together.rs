@@ -1,0 +1,314 @@
+//! Finds the paid charges of a plan's payments with a few requests for all of them, whether they are one or 10,000.
+//!
+//! It lists the lives of their orders. Where the shop is too busy for that, it searches for several orders at a time. A
+//! payment for which that shows anything but its money is left to [`BatchLookup::ask_about_each`].
+
+use std::collections::BTreeMap;
+
+use payments::evidence::{
+    AbsenceCertainty, ChargeStatusClass, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
+};
+use payments::query::{ProviderLookUpQuery, TimeWindow};
+use payments::time::{Instant, Seconds, age};
+use provider::LookUpReply;
+use reconcile::{
+    CandidateCharge, CandidateMatchStrength, ChargeListingOrigin, OrderSearchResult,
+    merge_touching_windows,
+};
+
+use super::changes::Changes;
+use super::periods::{WeighedPeriods, sales_for, time_of};
+use super::{BatchLookup, OwnCharges, ProviderRole, Subject};
+use crate::account::MIN_PAYMENTS_TO_SHARE;
+
+/// The longest time that is listed for one order. A few old payments must not keep the others from sharing a list.
+const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
+
+/// Only a list shows a second charge that carries none of our ids. So this many sales are always listed, which takes about
+/// a second.
+const SALES_ALWAYS_LISTED: u64 = 2_000;
+
+/// The further sales that are listed for each payment, since asking about it would cost a request or two.
+const SALES_PER_PAYMENT: u64 = 150;
+
+/// The same where a search finds ten orders at a time. A provider allows about half as many searches as pages.
+const SALES_PER_SEARCHED_PAYMENT: u64 = 40;
+
+/// The age up to which a plan uses a saved charge if the refunds and disputes since cannot be listed.
+const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
+
+/// What has been found for some of the payments, by their positions.
+type Settled<'q> = BTreeMap<usize, OwnCharges<'q>>;
+
+impl BatchLookup<'_> {
+    pub(super) async fn find_own_charges<'q>(
+        &mut self,
+        subjects: Vec<Subject<'q>>,
+    ) -> Vec<OwnCharges<'q>> {
+        let mut found = Box::pin(self.read_together(&subjects)).await;
+        let (positions, rest): (Vec<usize>, Vec<_>) = (subjects.into_iter().enumerate())
+            .filter(|(position, _)| !found.contains_key(position))
+            .unzip();
+        found.extend(positions.into_iter().zip(self.ask_about_each(rest).await));
+        found.into_values().collect()
+    }
+
+    async fn read_together<'q>(&mut self, subjects: &[Subject<'q>]) -> Settled<'q> {
+        if !self.purpose.is_for_plan()
+            || self.role == ProviderRole::Other
+            || self.calibration != LookUpCalibrationResult::Confirmed
+        {
+            return Settled::new();
+        }
+        let listing = Box::pin(self.weigh_orders(subjects)).await;
+        let is_short = |listing: &WeighedPeriods| {
+            listing.sales <= most_sales(subjects, SALES_PER_SEARCHED_PAYMENT)
+        };
+        if !listing.as_ref().is_some_and(is_short) {
+            let searched = Box::pin(self.search_busy_periods(subjects)).await;
+            if !searched.is_empty() {
+                return searched;
+            }
+        }
+        let Some(listing) = listing else {
+            return Settled::new();
+        };
+        self.list_weighed(listing).await;
+        Box::pin(self.settle_by_lists(subjects)).await
+    }
+
+    /// Returns what has to be listed for these orders, unless that costs more than asking about each.
+    async fn weigh_orders(&self, subjects: &[Subject<'_>]) -> Option<WeighedPeriods> {
+        if !self.can_lists_show_whole_charges().await {
+            return None;
+        }
+        let periods = |subject, accepts| self.periods_of_order(subject, accepts, subjects.len());
+        let beside_saved = |subject| periods(subject, ChargeListingOrigin::Saved);
+        if self.purpose.is_fresh() {
+            // A change relies on saved lists for a second charge only where it would take long to repeat them.
+            let afresh = subjects.iter().filter_map(|subject| {
+                periods(subject, ChargeListingOrigin::ThisProcess).or_else(|| beside_saved(subject))
+            });
+            let most = most_sales(subjects, SALES_PER_SEARCHED_PAYMENT);
+            let weighed = self.weigh(afresh.flatten().collect(), most).await;
+            if weighed.is_some() {
+                return weighed;
+            }
+        }
+        let wanted = subjects.iter().filter_map(beside_saved).flatten().collect();
+        self.weigh(wanted, most_sales(subjects, SALES_PER_PAYMENT))
+            .await
+    }
+
+    /// Returns the unlisted parts of an order's life, and the time of its charge if that has to be read again.
+    fn periods_of_order(
+        &self,
+        subject: &Subject<'_>,
+        accepts: ChargeListingOrigin,
+        payments: usize,
+    ) -> Option<Vec<TimeWindow>> {
+        let request = self.proof_request(subject, None, accepts);
+        let life = request.period_to_list_for_order();
+        let mut periods = self.known.periods_still_to_list(life, &request);
+        let unlisted: u64 = periods.iter().map(|gap| age(gap.from, gap.to).0).sum();
+        if unlisted > MAX_UNLISTED_DURATION.0 || !can_be_listed(&subject.sent) {
+            return None;
+        }
+        let takes_saved = !self.purpose.is_fresh() && payments >= MIN_PAYMENTS_TO_SHARE;
+        match self.candidates(subject).as_slice() {
+            [only] if !takes_saved => periods.extend(time_of(&only.charge)),
+            // The charge that a paid row stores is not saved.
+            [] if subject.sent.provider_ref.is_some() => {
+                periods.extend(subject.sent.window.map(|attempts| TimeWindow {
+                    to: attempts.to.min(life.to),
+                    ..attempts
+                }));
+            }
+            _ => {}
+        }
+        Some(periods)
+    }
+
+    fn candidates(&self, subject: &Subject<'_>) -> Vec<CandidateCharge> {
+        self.known.candidate_charges(&self.candidate_query(subject))
+    }
+
+    /// Settles the payments whose orders have been listed whole, and have one paid charge and no other.
+    async fn settle_by_lists<'q>(&self, subjects: &[Subject<'q>]) -> Settled<'q> {
+        let (mut settled, mut saved) = (Settled::new(), Vec::new());
+        for (position, subject) in subjects.iter().enumerate() {
+            let request = self.proof_request(subject, None, ChargeListingOrigin::Saved);
+            if self.known.prove_all_charges_seen(&request).is_err() {
+                continue;
+            }
+            let mut candidates = self.candidates(subject);
+            let id = match candidates.as_slice() {
+                [] => subject.sent.provider_ref.as_ref(),
+                [only] if only.claim == CandidateMatchStrength::Named => {
+                    Some(&only.charge.provider_ref)
+                }
+                _ => continue,
+            };
+            match id.and_then(|id| self.listed.get(id)) {
+                Some(charge) => {
+                    let found = self.with_paid_charge(subject, charge).map(|mut found| {
+                        found.evidence.note_step(LIST_OF_ORDER, "200".to_owned());
+                        (position, found)
+                    });
+                    settled.extend(found);
+                }
+                None => saved.extend(candidates.pop().map(|only| (position, subject, only))),
+            }
+        }
+        if self.purpose.is_fresh() {
+            return settled;
+        }
+        let oldest = saved.iter().map(|(.., only)| only.read_at).min();
+        let changes = Changes::since(self.account, oldest, self.asked_at).await;
+        for (position, subject, only) in saved {
+            let is_current = match changes {
+                Changes::Listed(_) => !changes.may_include(&only.charge),
+                Changes::NotKnown => MAX_SAVED_CHARGE_AGE.after(only.read_at) >= self.asked_at,
+            };
+            if is_current && let Some(mut found) = self.with_paid_charge(subject, &only.charge) {
+                found.evidence.mark_as_from_saved_evidence();
+                settled.insert(position, found);
+            }
+        }
+        settled
+    }
+
+    /// Returns a lookup that has found this charge, if that is the payment's own and holds its money.
+    fn with_paid_charge<'q>(
+        &self,
+        subject: &Subject<'q>,
+        charge: &ObservedCharge,
+    ) -> Option<OwnCharges<'q>> {
+        let sent = &subject.sent;
+        let is_own = charge.has_any_id_from_query(sent)
+            && (sent.provider_ref.as_ref()).is_none_or(|id| charge.is_known_by_id(id));
+        if !is_own || !can_be_listed(sent) || !holds_price(charge, subject.own) {
+            return None;
+        }
+        let evidence = self.evidence_without_request(subject.own, found_only(charge));
+        Some(OwnCharges::new(subject.clone(), evidence.into()))
+    }
+
+    /// Searches for the payments that were attempted while the shop sold more than the list of a lookup can hold.
+    async fn search_busy_periods<'q>(&self, subjects: &[Subject<'q>]) -> Settled<'q> {
+        let provider = self.account.provider();
+        if !provider.can_share_searches() {
+            return Settled::new();
+        }
+        let busy = self.busy_periods(subjects).await;
+        let is_busy = |at: Instant| busy.iter().any(|period| period.includes(at));
+        let mut searched: Vec<_> = subjects.iter().enumerate().collect();
+        searched.retain(|(_, Subject { sent, .. })| {
+            can_be_searched(sent) && sent.window.is_some_and(|window| is_busy(window.from))
+        });
+        let queries: Vec<_> = (searched.iter().map(|(_, subject)| subject.sent.clone())).collect();
+        let replies = Box::pin(provider.search_together(&queries)).await;
+        let mut settled = Settled::new();
+        for ((position, subject), reply) in searched.into_iter().zip(replies) {
+            if let Some(reply) = reply.filter(|reply| shows_own_money(reply, &subject.sent)) {
+                settled.insert(position, OwnCharges::new(subject.clone(), reply));
+            }
+        }
+        Box::pin(self.confirm_unchanged(&mut settled)).await;
+        settled
+    }
+
+    async fn busy_periods(&self, subjects: &[Subject<'_>]) -> Vec<TimeWindow> {
+        let provider = self.account.provider();
+        let settle = provider.key_retention_and_delays().settle;
+        let attempts = subjects.iter().filter_map(|subject| subject.sent.window);
+        let mut periods =
+            merge_touching_windows(attempts.map(|window| window.with_provider_margins(settle)));
+        periods.reverse();
+        let counts = self.store.count_paid_payments(&periods).await;
+        (periods.into_iter().zip(counts.unwrap_or_default()))
+            .filter(|(_, sales)| *sales > provider.most_charges_listed_for_lookup())
+            .map(|(period, _)| period)
+            .collect()
+    }
+
+    /// A search index may lag. But a paid charge that has had no refund or dispute in its life need not be read again.
+    async fn confirm_unchanged(&self, settled: &mut Settled<'_>) {
+        if settled.len() < MIN_PAYMENTS_TO_SHARE
+            || !self.account.provider().lists_every_change_at_once()
+        {
+            return;
+        }
+        let paid = settled.values().filter_map(sole_paid_charge);
+        let oldest = paid.filter_map(|charge| charge.created_at).min();
+        let changes = Changes::since(self.account, oldest, self.asked_at).await;
+        for found in settled.values_mut() {
+            if sole_paid_charge(found)
+                .is_some_and(|charge| charge.created_at.is_some() && !changes.may_include(charge))
+            {
+                found.unconfirmed.clear();
+                let answer = "none is of this charge".to_owned();
+                (found.evidence).note_step("the refunds and disputes since the charge", answer);
+            }
+        }
+    }
+}
+
+pub(super) const LIST_OF_ORDER: &str = "the list of the charges of that time";
+
+pub(super) fn found_only(charge: &ObservedCharge) -> LookupOutcome {
+    LookupOutcome::Found {
+        observed: vec![charge.clone()],
+        unanswered: None,
+        others: AbsenceCertainty::MayHaveMissed,
+    }
+}
+
+fn most_sales(subjects: &[Subject<'_>], per_payment: u64) -> u64 {
+    SALES_ALWAYS_LISTED + sales_for(subjects.len(), per_payment)
+}
+
+/// A list of charges lacks the checkout that a sibling has left open, which stops a resume.
+fn can_be_listed(sent: &ProviderLookUpQuery) -> bool {
+    sent.account.is_none() && sent.siblings == 0
+}
+
+/// The lists of refunds and disputes are those of the API key's own account. Beside a paid sibling, a search does not show
+/// that this payment has no charge.
+fn can_be_searched(sent: &ProviderLookUpQuery) -> bool {
+    sent.account.is_none() && !sent.has_paid_sibling
+}
+
+/// Whether a charge has succeeded, is for the payment's price, and has no refund.
+pub(super) fn holds_price(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
+    charge.class == ChargeStatusClass::Succeeded
+        && charge.money.refunded.unwrap_or_default() == 0
+        && (query.money.as_ref()).is_none_or(|price| charge.is_for_price(price))
+}
+
+fn sole_paid_charge<'f>(found: &'f OwnCharges<'_>) -> Option<&'f ObservedCharge> {
+    let [charge] = found.evidence.charges() else {
+        return None;
+    };
+    holds_price(charge, &found.subject.sent).then_some(charge)
+}
+
+/// Whether a complete search has found a charge that took money for this payment, and the charge that its row stores.
+fn shows_own_money(reply: &LookUpReply, sent: &ProviderLookUpQuery) -> bool {
+    let LookupOutcome::Found {
+        observed,
+        unanswered: None,
+        ..
+    } = &reply.evidence.outcome
+    else {
+        return false;
+    };
+    let is_own = |charge: &ObservedCharge| {
+        let names_only_order = charge.reference.is_none() && charge.provider_key.is_none();
+        charge.has_any_id_from_query(sent) || names_only_order
+    };
+    let is_shown = |id| observed.iter().any(|charge| charge.is_known_by_id(id));
+    matches!(reply.search, Some(OrderSearchResult::Paid { .. }))
+        && sent.provider_ref.as_ref().is_none_or(is_shown)
+        && (observed.iter()).any(|charge| charge.class.has_ever_moved_money() && is_own(charge))
+}
