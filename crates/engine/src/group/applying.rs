@@ -2,8 +2,8 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The audit log says what an earlier run has done, so
-//! nothing is done twice, and a contradiction is not forgotten.
+//! after its batch. The audit log says what an earlier run has done, so nothing is done twice,
+//! and a contradiction is not forgotten.
 
 mod resending;
 mod retrying;

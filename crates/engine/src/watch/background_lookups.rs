@@ -243,7 +243,7 @@ impl LookupWorker {
         .await;
         let read = self.store.load_records_with_history(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
-        // A page shows more of a few payments, and nobody reads the pages of many.
+        // A few payments get the whole lookup, which their pages show. For many, that would take too many requests.
         let purpose = if ids.len() < MIN_PAYMENTS_TO_SHARE {
             LookupPurpose::Ticket
         } else {

@@ -1,7 +1,7 @@
 //! Finds the paid charges of a plan's payments with a few requests for all of them, whether they are one or 10,000.
 //!
-//! It lists the lives of their orders. Where the shop is too busy for that, it searches for several orders at a time. A
-//! payment for which that shows anything but its money is left to [`BatchLookup::ask_about_each`].
+//! It lists the charges since their orders began. Where the shop is too busy for that, it searches for several orders at a
+//! time. A payment whose paid charge is not found in that way is left to [`BatchLookup::ask_about_each`].
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ use crate::account::MIN_PAYMENTS_TO_SHARE;
 /// The longest time that is listed for one order. A few old payments must not keep the others from sharing a list.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
 
-/// Only a list shows a second charge that carries none of our ids. So this many sales are always listed, which takes about
-/// a second.
+/// Only a list shows a second charge that carries none of our ids. So this many sales are listed even for one payment,
+/// which takes about a second.
 const SALES_ALWAYS_LISTED: u64 = 2_000;
 
 /// The further sales that are listed for each payment, since asking about it would cost a request or two.
