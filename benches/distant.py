@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Handles a large incident over a slow connection, with unstuck and with a hand-written script.
+"""Handles small and large incidents over a slow connection, with unstuck and with a hand-written script.
 
 `all.py` measures all of it. Run this file itself to measure only a part.
 """
@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
+from fractions import Fraction
 from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlencode
@@ -26,9 +27,18 @@ from stripe_mock import RESPONSE_SECONDS
 ROUND_TRIP_MS = 60
 MOST_CHECKS = 3
 # The shop's payments a second, by the number of stuck ones.
-SALES_PER_SECOND = {20: 1, 60: 5, 400: 10, 900: 2, 1_500: 30, 4_000: 100}
+SALES_PER_SECOND: dict[int, int | Fraction] = {
+    1: Fraction(1, 30),
+    20: Fraction(1, 30),
+    60: 5,
+    200: Fraction(1, 6),
+    400: 10,
+    900: 2,
+    1_500: 30,
+    4_000: 100,
+}
 # The sizes whose jobs are listed one by one. In the largest, `check` would compare only the newest part.
-DETAILS = {400: ("check", "console"), 4_000: ("console",)}
+DETAILS = {20: ("check", "console"), 400: ("check", "console"), 4_000: ("console",)}
 SUMMARY_COLUMNS = [
     "stuck payments",
     "sales a second",

@@ -4,6 +4,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from fractions import Fraction
 from typing import TypeVar
 from urllib.parse import urlsplit
 
@@ -69,14 +70,14 @@ class Shop:
         return result, [f"{seconds:.1f} s", f"{self.proxy.round_trips:,}", f"{len(self.stripe.requests):,}"]
 
 
-def recent_sales(seconds: int, per_second: int) -> Sales:
-    return Sales(int(time.time()) - seconds, per_second, seconds * per_second)
+def recent_sales(seconds: int, per_second: int | Fraction) -> Sales:
+    return Sales(int(time.time()) - seconds, per_second, int(seconds * per_second))
 
 
 def choose_incident(sales: Sales, count: int) -> Sequence[int]:
     """Returns `count` sales, spread evenly over the half hour that ended 20 minutes before the last sale."""
-    length = 30 * 60 * sales.per_second
-    first = sales.count - 20 * 60 * sales.per_second - length
+    length = int(30 * 60 * sales.per_second)
+    first = sales.count - int(20 * 60 * sales.per_second) - length
     return [first + index * length // count for index in range(count)]
 
 
@@ -102,7 +103,7 @@ def open_shop(
             SELECT 'payment-' || n, 'order-' || n, {AMOUNT}, 'EUR',
                    CASE WHEN stuck THEN 'pending' ELSE 'paid' END, CASE WHEN NOT stuck THEN 'pi_' || n END, at, at
             FROM generate_series(0, {sales.count - 1}) n,
-                 to_timestamp({sales.start} + n / {sales.per_second}) at,
+                 to_timestamp({sales.start} + n * {sales.per_second.denominator} / {sales.per_second.numerator}) at,
                  LATERAL (SELECT n = ANY (ARRAY{list(stuck)}::int[]) AS stuck) flags
             WHERE n <> ALL (ARRAY{list(missing)}::int[]);
             VACUUM ANALYZE

@@ -19,6 +19,7 @@ mod recheck;
 mod resuming;
 mod reused_ids;
 mod saved_state;
+mod small_incident;
 mod stored_items;
 mod stripe_chain;
 

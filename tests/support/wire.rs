@@ -3,6 +3,7 @@
 //! Reads the frames of the PostgreSQL protocol as they pass: the moment is the guarded call that
 //! follows an intent, which is the only one whose order names one.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ pub enum Cut {
 pub struct Wire {
     pub port: u16,
     next: Arc<Mutex<Cut>>,
+    messages: Arc<AtomicUsize>,
 }
 
 impl Wire {
@@ -37,18 +39,28 @@ impl Wire {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();
         let next = Arc::new(Mutex::new(Cut::Nowhere));
-        let shared = Arc::clone(&next);
+        let messages = Arc::<AtomicUsize>::default();
+        let shared = (Arc::clone(&next), Arc::clone(&messages));
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let cut = Arc::clone(&shared);
+                let (cut, messages) = shared.clone();
                 tokio::spawn(async move {
                     if let Ok(server) = TcpStream::connect(("127.0.0.1", server)).await {
-                        carry(client, server, way, &cut).await;
+                        carry(client, server, way, &cut, &messages).await;
                     }
                 });
             }
         });
-        Self { port, next }
+        Self {
+            port,
+            next,
+            messages,
+        }
+    }
+
+    /// Returns how many messages have waited for an answer since the last call. Logging in is not counted.
+    pub fn take_round_trips(&self) -> usize {
+        self.messages.swap(0, Ordering::Relaxed)
     }
 
     /// Cuts the next guarded call.
@@ -62,7 +74,13 @@ impl Wire {
     }
 }
 
-async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<Cut>) {
+async fn carry(
+    client: TcpStream,
+    server: TcpStream,
+    way: Duration,
+    cut: &Mutex<Cut>,
+    messages: &AtomicUsize,
+) {
     // Small messages go out at once, as they do without us.
     client
         .set_nodelay(true)
@@ -70,7 +88,7 @@ async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<
         .expect("a socket's option");
     let (mut from_client, mut to_client) = client.into_split();
     let (mut from_server, mut to_server) = server.into_split();
-    let there = forward(&mut from_client, &mut to_server, cut);
+    let there = forward(&mut from_client, &mut to_server, cut, messages);
     let back = async {
         while from_server.peek(&mut [0]).await? > 0 {
             tokio::time::sleep(way).await;
@@ -93,7 +111,12 @@ async fn carry(client: TcpStream, server: TcpStream, way: Duration, cut: &Mutex<
 }
 
 /// Passes frames on until the cut, and says which it was.
-async fn forward(from: &mut OwnedReadHalf, to: &mut OwnedWriteHalf, cut: &Mutex<Cut>) -> Cut {
+async fn forward(
+    from: &mut OwnedReadHalf,
+    to: &mut OwnedWriteHalf,
+    cut: &Mutex<Cut>,
+    messages: &AtomicUsize,
+) -> Cut {
     // The first frame has no letter.
     let Some(start) = frame(from, None).await else {
         return Cut::Nowhere;
@@ -106,6 +129,9 @@ async fn forward(from: &mut OwnedReadHalf, to: &mut OwnedWriteHalf, cut: &Mutex<
         let Some(bytes) = frame(from, Some(letter)).await else {
             break;
         };
+        if matches!(letter, b'Q' | b'S') {
+            messages.fetch_add(1, Ordering::Relaxed);
+        }
         if letter == b'Q' && names_an_intent(&bytes) {
             let mut next = cut.lock().unwrap_or_else(PoisonError::into_inner);
             now = std::mem::replace(&mut *next, Cut::Nowhere);

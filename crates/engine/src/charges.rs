@@ -3,8 +3,6 @@
 //! The comparison of `check` and the lookups of tickets, plans, approvers and runs all call `read_charges`. Nothing here
 //! judges a charge. `stretches` divides a long period by the shop's paid rows.
 
-mod stretches;
-
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -15,10 +13,8 @@ use payments::query::TimeWindow;
 use provider::{ChargeListCursor, ChargePageBatch, HttpProvider};
 use reconcile::{ListFailure, ListFailureKind, ListPosition, ListPositions, ListedCharge};
 
-pub(crate) use stretches::{Pace, Stretches};
-
 /// The number of slices that are listed at the same time. Each holds a few pages until they are taken.
-const MAX_CONCURRENT_SLICES: usize = 9;
+pub(crate) const MAX_CONCURRENT_SLICES: usize = 9;
 
 /// The maximum number of pages of one slice. A longer list counts as a failure.
 pub const MAX_PAGES_PER_WINDOW: usize = 300;
@@ -45,14 +41,26 @@ impl Slice {
 
     /// Gives the slice up as too long unless its first few pages reach its end.
     pub fn only_if_short(self) -> Self {
+        self.with_at_most(1)
+    }
+
+    pub fn with_at_most(self, requests: usize) -> Self {
         Self {
-            max_requests: 1,
+            max_requests: requests,
+            ..self
+        }
+    }
+
+    /// Hands each page over by itself, for a reader that may stop early.
+    pub fn page_by_page(self) -> Self {
+        Self {
+            cursor: self.cursor.page_by_page(),
             ..self
         }
     }
 
     /// Skips the pages that an earlier reading has passed, in a list without a filter by time.
-    fn after(mut self, positions: &ListPositions) -> Self {
+    pub fn after(mut self, positions: &ListPositions) -> Self {
         if let Some(position) = positions.get(&self.account)
             && self.window.to <= position.before
         {
@@ -114,7 +122,8 @@ pub(crate) fn read_charges(provider: &Arc<HttpProvider>, slices: Vec<Slice>) -> 
 }
 
 impl Reading {
-    fn new(provider: &Arc<HttpProvider>, slices: Vec<Slice>) -> Self {
+    /// Sends nothing yet.
+    pub fn new(provider: &Arc<HttpProvider>, slices: Vec<Slice>) -> Self {
         let mut coverage = Coverage::default();
         for slice in &slices {
             *(coverage.unfinished.entry(slice.account.clone())).or_default() += 1;
@@ -144,6 +153,11 @@ impl Reading {
 
     pub fn into_coverage(self) -> Coverage {
         self.coverage
+    }
+
+    /// Uses the room that the reading of a newer period leaves.
+    pub fn send_beside(&mut self, newer: &Self) {
+        self.send_up_to(MAX_CONCURRENT_SLICES.saturating_sub(newer.running.len()));
     }
 
     fn send_up_to(&mut self, most: usize) {

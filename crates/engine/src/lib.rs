@@ -15,11 +15,16 @@ pub mod service_store;
 // What is kept between runs
 pub mod item_storage;
 
+// The list of charges
+pub mod charges;
+
 // One account at a provider
 pub mod account;
 
-// Reading the provider
-pub mod charges;
+// Long periods of that list
+mod stretches;
+
+// Comparisons and lookups
 pub mod live;
 pub mod lookup;
 

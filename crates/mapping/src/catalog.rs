@@ -9,7 +9,7 @@ use super::sql::quote_identifier;
 use crate::database::Database;
 use monitor::store_error::StoreError;
 
-const CATALOG_TABLES_SQL: &str = include_str!("catalog.sql");
+pub(super) const CATALOG_TABLES_SQL: &str = include_str!("catalog.sql");
 
 /// The tables from PostgreSQL's catalogue, keyed by the names that the table mapping uses for them.
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;

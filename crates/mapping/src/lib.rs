@@ -50,7 +50,7 @@ pub use indexes::{IndexNeed, MissingIndex, missing_indexes};
 pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
 pub use schema::WriteObstacle;
-pub use schema::resolve_schema;
+pub use schema::{catalog_query, resolve_schema};
 
 /// The table mapping from `[schemas.NAME]` of the configuration, which says what the team's tables and columns hold.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -91,13 +91,7 @@ pub async fn resolve_schema(
     };
     let mut mapping =
         move_idempotency_roles_to_payment(validate_mapping_sql(mapping, reading).await?);
-    let mut names: Vec<String> = mapping
-        .tables
-        .values()
-        .flat_map(referenced_table_names)
-        .collect();
-    names.extend(finish::tables_that_resume_inserts_into(&mapping));
-    let mut catalog = catalog::read_catalog(names, reading).await?;
+    let mut catalog = catalog::read_catalog(tables_to_read(&mapping), reading).await?;
     qualify_table_names(&mut mapping, &mut catalog);
     link_orders_that_are_payments(&mut mapping, &catalog);
     finish::map_columns_of_finish_instruction(&mut mapping);
@@ -111,6 +105,18 @@ pub async fn resolve_schema(
     finish::fetch_expression_types(&mut schema, reading).await?;
     schema.finish_mistake = finish::validate_resume_writes_config(&schema).err();
     Ok(schema)
+}
+
+fn tables_to_read(mapping: &Mapping) -> Vec<String> {
+    let mapped = mapping.tables.values().flat_map(referenced_table_names);
+    let inserted = finish::tables_that_resume_inserts_into(mapping);
+    mapped.chain(inserted).collect()
+}
+
+/// Returns the statement and the names with which [`resolve_schema`] will read the catalogue, so that they can be sent ahead.
+pub fn catalog_query(mapping: &Mapping) -> (&'static str, Vec<String>) {
+    let mapping = move_idempotency_roles_to_payment(mapping.clone());
+    (catalog::CATALOG_TABLES_SQL, tables_to_read(&mapping))
 }
 
 /// Where one table is mapped as both orders and payments, each row is its own order.

@@ -159,14 +159,17 @@ struct PostgresServerInfo {
 rows! { PostgresServerInfo { version, database, role, standby, citus } }
 
 /// Returns the queries with which every inspection of the database begins.
-pub(crate) fn initial_inspection_queries() -> PrefetchRequests {
-    PrefetchRequests::new(
-        [
-            reading::StatementRequest::catalogue_query(SERVER_INFO_SQL, &[]),
-            version::detect_installed_schema_request(),
-        ],
-        TransactionAfterPrefetch::Continue,
-    )
+pub(crate) fn initial_inspection_queries(options: &StoreOptions) -> PrefetchRequests {
+    let mut requests = vec![
+        reading::StatementRequest::catalogue_query(SERVER_INFO_SQL, &[]),
+        version::detect_installed_schema_request(),
+    ];
+    if let Some(mapping) = &options.mapping {
+        let (sql, tables) = mapping::catalog_query(mapping);
+        let given = [SqlParameter::Texts(tables)];
+        requests.push(reading::StatementRequest::catalogue_query(sql, &given));
+    }
+    PrefetchRequests::new(requests, TransactionAfterPrefetch::Continue)
 }
 
 /// Runs a quick inspection that reads only what the first poll needs.
@@ -176,7 +179,7 @@ pub(crate) async fn inspect_database_quickly(
 ) -> Result<DatabaseInspection, StoreError> {
     let server: PostgresServerInfo =
         expect_single_row(reading.query_catalogue(SERVER_INFO_SQL, &[]).await?)?;
-    let (version, installed) = version::read_schema_version(reading).await?;
+    let installed = version::detect_installation(reading).await?;
     let writes = if server.citus {
         DatabaseTopology::Distributed
     } else {
@@ -184,6 +187,7 @@ pub(crate) async fn inspect_database_quickly(
     };
     let mut schema = mapping::resolve_schema(options.mapping.as_deref(), writes, reading).await?;
     Box::pin(schema.find_unindexed_searches(reading)).await;
+    let version = version::read_schema_version(installed, reading).await?;
     let mut profile = QueryProfile::for_schema(&schema, installed);
     profile.disable_unconfigured_rules(&options.policy.rules);
     mapping::own_rules::apply_rule_settings(&options.rules, &mut profile, reading).await;

@@ -45,6 +45,7 @@ pub use audit::history::MAX_ACTIONS_PER_REPORT;
 pub use operations::case::MAX_CASE_ROWS_PER_SOURCE;
 pub use operations::record_history::{MAX_LOOKUPS_PER_RECORD, MAX_TIMELINE_EVENTS, RecordUse};
 pub use poll::MAX_REPLICA_LAG;
+pub use sql::reading::in_one_message;
 
 /// Returns the text of a checked statement as SQL that sqlx will send.
 fn trusted_statement_sql(checked: &Checked) -> SqlStr {

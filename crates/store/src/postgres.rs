@@ -23,7 +23,7 @@ use crate::poll::scan::scan_tables;
 use crate::poll::{PollState, SharedPollingState};
 use crate::rows::Field;
 use crate::sql::reading::{
-    LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
+    GatheredRead, LONG_READ_TIMEOUT, PrefetchRequests, QueryPlanCaching, ReadOnlyConnection,
     SqlFitsCurrentTables, SqlParameter, StatementRequest, TransactionAfterPrefetch,
 };
 use guard::server::DatabaseServerInfo;
@@ -166,7 +166,7 @@ impl PgStore {
         quick: Option<Arc<DatabaseInspection>>,
     ) -> Result<Arc<DatabaseInspection>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
-        let mut ahead = connect::initial_inspection_queries();
+        let mut ahead = connect::initial_inspection_queries(&self.options);
         if quick.is_some() {
             line = self.take_idle_interactive_connection().await;
             ahead = PrefetchRequests::default();
@@ -295,7 +295,7 @@ impl PgStore {
                 &self.options,
                 self.options.connect_within,
                 "inspecting the database",
-                connect::initial_inspection_queries(),
+                connect::initial_inspection_queries(&self.options),
                 look,
             )
             .await?,
@@ -499,14 +499,17 @@ impl PgStore {
         work: impl AsyncFnOnce(&mut ReadOnlyConnection) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
         let time = self.read_timeout(time);
+        let gathered = GatheredRead::wait_for_others(&self.options, time, &ahead).await;
         let mut interactive_connection = self.interactive_connection.lock().await;
         if let Some(mut line) = interactive_connection.take()
             && line.is_alive().await
         {
-            match line
-                .begin_with_deadline(&self.options, time, what, &ahead)
-                .await
-            {
+            let options = &self.options;
+            let begun = match &gathered {
+                Some(read) => Box::pin(line.begin_gathered(options, what, read)).await,
+                None => line.begin_with_deadline(options, time, what, &ahead).await,
+            };
+            match begun {
                 Ok(()) => {
                     let read = line.run_and_commit(&self.options, what, work).await;
                     *interactive_connection = self.keep_connection_if_usable(line);

@@ -56,11 +56,6 @@ pub async fn apply_saved_resume_plan(
             "Nothing was changed. {why}"
         )));
     }
-    if let Err(warning) = session.store.ensure_all_rows_visible().await {
-        return Err(Failure::with_not_known_exit_code(format!(
-            "Nothing was changed. {warning}"
-        )));
-    }
     let work = Box::pin(apply_confirmed_plan(&session, &plan, args, out));
     if plan
         .steps()
@@ -92,7 +87,7 @@ async fn apply_confirmed_plan(
     let id = plan.id();
     let mut run = ApplyPlanJob::start(session, plan)
         .await
-        .map_err(Failure::for_undetermined_result)?
+        .map_err(|why| Failure::with_not_known_exit_code(format!("Nothing was changed: {why}")))?
         .waiting_for_handler(Duration::from_secs(args.watch.unwrap_or_default().0));
     let elapsed = clock::stopwatch();
     let mut results = Run::default();

@@ -18,6 +18,7 @@ use engine::act::session::{OperatorSession, RecordProcessingError};
 use engine::clock;
 use engine::group::{BacklogJob, BacklogNotes, Need, PlanningJob};
 use engine::lookup::rowless::RowlessCharge;
+use futures_util::future::join;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
     ChargedLeftOut, DraftPlan, LeftOut, PlanId, ProposedRecoveryStep, SavedPlan, Subtotal,
@@ -33,6 +34,7 @@ use payments::terms::Corrections;
 use payments::time::{Instant, Seconds, format_duration};
 use pgconnect::EnvVarReader;
 use settlement::statements::StatedLine;
+use store::in_one_message;
 
 const NO_ENDPOINT: &str = "--step resend needs the endpoint's id. Set resend = \"we_…\" in [finish], and run unstuck install --apply.";
 
@@ -95,17 +97,17 @@ pub async fn run(
         ],
         (None, None) => planner.plan_whole_backlog(settings, variable, out).await?,
     };
-    if let Err(warning) = session.store.ensure_all_rows_visible().await {
-        planner.gaps.push(warning.to_string());
-    }
     let (origin, context) = (session.plan_origin(), &session.context);
     // The gaps are this command's error message.
     let mut draft = DraftPlan::new(origin, &proposals, Vec::new(), context, clock::now());
     draft.plan = draft.plan.leaving_out(planner.left_out.clone());
     let saved = save_plan(&proposals, &draft.plan, &session, variable)?;
-    let readiness = crate::cli::connect::readiness_check(settings, &session.store, variable)
-        .advise(Occasion::Plan)
-        .await;
+    let check = crate::cli::connect::readiness_check(settings, &session.store, variable);
+    let visibility = session.store.ensure_all_rows_visible();
+    let (visible, readiness) = in_one_message(join(visibility, check.advise(Occasion::Plan))).await;
+    if let Err(warning) = visible {
+        planner.gaps.push(warning.to_string());
+    }
     let last_rehearsal = LastRehearsalResult::load_for_settings(settings, variable)
         .map(|last| last.in_view_of(&readiness));
     let key_stores = &session.server.unmapped_key_stores;

@@ -114,11 +114,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "lists a customer's charges by requests that are steps",
     ),
     (
-        "crates/engine/src/account/repeats.rs",
-        "page",
-        "lists a period's charges by requests that are steps",
-    ),
-    (
         "crates/engine/src/service_store.rs",
         "failed_calls",
         "a read for a ticket, which is no action",
@@ -320,11 +315,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/group/backlog.rs",
-        "ensure_state_loaded",
-        "reads the saved evidence before there is a plan",
-    ),
-    (
-        "crates/engine/src/group/backlog.rs",
         "set_aside_payments_without_money",
         "lists the payments before there is a plan",
     ),
@@ -347,6 +337,46 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/act/session.rs",
         "wait_for",
         "waits for Ctrl-C while the team's own process runs",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider.rs",
+        "in_one_message",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/backlog.rs",
+        "in_one_message",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/applying.rs",
+        "in_one_message",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/lookup/ask_provider/batch.rs",
+        "join",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/store/src/sql/reading/gathering.rs",
+        "scope",
+        "begins the gathered reads, whose queries are steps",
+    ),
+    (
+        "crates/store/src/sql/reading/gathering.rs",
+        "reads",
+        "the gathered reads, whose queries are steps",
+    ),
+    (
+        "crates/store/src/sql/reading/gathering.rs",
+        "closed",
+        "waits until the other reads have begun, and sends nothing",
+    ),
+    (
+        "crates/engine/src/account/repeats.rs",
+        "next_charges",
+        "lists a period's charges by requests that are steps",
     ),
     (
         "crates/store/src/sql/batch.rs",

@@ -1,9 +1,11 @@
 //! A command asks the server only for the work that it needs, and still checks everything before a write.
 
 use engine::service_store::ServiceStore;
+use futures_util::future::{join, join3};
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::RecordId;
 use reconcile::OpenItems;
+use store::in_one_message;
 use store::options::{AccessCheck, QueryCheck, StoreClientKind, StoreOptions};
 use store::sql::reading::ReadOnlyConnection;
 
@@ -85,4 +87,29 @@ async fn a_command_reuses_its_plans_only_on_tiny_tables() {
         SELECT 's', n, 'f', 'processing', now(), now() FROM generate_series(1, 3000) n; ANALYZE idempotency_keys";
     ground.run(grow).await;
     assert_eq!(plans_for_four_reads(reader_options(&ground)).await, 4);
+}
+
+#[tokio::test]
+async fn reads_of_one_message_share_a_transaction_and_fail_alone() {
+    let mut ground = Ground::new(Tables::Installed).await;
+    let store = ground.store();
+    store.connect().await.unwrap();
+    read_record(&store).await;
+    let id = RecordId::new("acme", "k-102");
+    let record = || Box::pin(store.load_record_with_history(&id));
+    let (backlog, read) = in_one_message(join(store.read_backlog(), record())).await;
+    let read = read.unwrap().unwrap();
+    assert_eq!(backlog.unwrap().at, read.at);
+
+    ground.run("BEGIN; LOCK unstuck.live_item").await;
+    let saved = store.load_progress_and_items("key", "subject");
+    let reads = join3(
+        store.ensure_all_rows_visible(),
+        saved,
+        store.approval_requests(),
+    );
+    let (visible, saved, requests) = in_one_message(reads).await;
+    let why = saved.unwrap_err().to_string();
+    assert!(why.contains("lock"), "{why}");
+    assert_eq!((visible, requests), (Ok(()), Ok(Vec::new())));
 }

@@ -23,6 +23,7 @@ use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use reconcile::shared::Shared;
 use reconcile::{DatabaseRowMatches, ListedCharge, ReconciliationFailure, ReconciliationState};
+use store::in_one_message;
 
 /// A database counts as slow when it takes twice as long as the fastest one, plus this margin.
 const SLOW_DATABASE_MARGIN: Duration = Duration::from_secs(1);
@@ -332,7 +333,7 @@ async fn run_query_detached<T: Send + 'static>(
     limit: Duration,
     query: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, StoreError> {
-    let ended = tokio::spawn(timeout(limit, query)).await;
+    let ended = tokio::spawn(in_one_message(timeout(limit, query))).await;
     let ended = ended.map_err(|died| StoreError::CannotAnswer {
         why: died.to_string(),
     })?;

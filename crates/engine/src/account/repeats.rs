@@ -15,10 +15,11 @@ use payments::payment::PaymentStatus;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use payments::record::RecordStatus;
 use payments::time::{Instant, Seconds};
-use provider::{ChargeListCursor, HttpProvider};
+use provider::HttpProvider;
 
 use super::missed_event::{FinishedLookup, may_be_finished};
 use super::{CONCURRENT_READS, MIN_PAYMENTS_TO_SHARE, ProviderAccountContext};
+use crate::charges::{Slice, read_charges};
 use crate::clock;
 use crate::service_store::ServiceStore;
 
@@ -266,22 +267,23 @@ async fn list_purchases(account: &ProviderAccountContext, sought: &[Sought<'_>])
         to,
     };
     let has_customers = own().any(|sought| sought.charge.details.customer.is_some());
-    let mut cursor = ChargeListCursor::from(unlisted).page_by_page();
-    let mut requests = 0;
-    while requests < sought.len() {
-        let page = account.provider().list_next_charge_pages(cursor);
-        let page = Box::pin(page).await.ok()?;
-        requests += page.requests.max(1);
-        for purchase in page.charges.iter().filter_map(Purchase::of) {
+    let slice = Slice::new(None, unlisted).page_by_page();
+    let mut reading = read_charges(&account.provider, vec![slice.with_at_most(sought.len())]);
+    let mut lacks_payers = false;
+    while let Some(page) = reading.next_charges(0).await {
+        for purchase in page
+            .iter()
+            .filter_map(|listed| Purchase::of(&listed.charge))
+        {
             listed.purchases.insert(purchase.charge.clone(), purchase);
         }
         // A shop in which a whole page of charges has no customer does not tell the provider who pays.
-        let has_no_payers = !has_customers && listed.purchases.is_empty();
-        let (Some(rest), false) = (page.rest, has_no_payers) else {
-            listed.period.to = to.min(LIST_OVERLAP.before(now)).max(listed.period.to);
-            return Some(listed);
-        };
-        cursor = rest;
+        lacks_payers = !has_customers && listed.purchases.is_empty();
+        if lacks_payers {
+            break;
+        }
     }
-    None
+    let is_covered = reading.into_coverage().of(None).is_ok();
+    listed.period.to = to.min(LIST_OVERLAP.before(now)).max(listed.period.to);
+    (is_covered || lacks_payers).then_some(listed)
 }

@@ -14,6 +14,7 @@ mod writing;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::join4;
 use guard::plan::{planned_external_command, planned_resend};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{
@@ -24,8 +25,9 @@ use monitor::store_error::StoreError;
 use payments::ids::{PlanHash, RecordId};
 use payments::next_step::NextStep;
 use payments::record::Record;
+use payments::time::Instant;
 use store::audit::contradictions::ContradictedChange;
-use store::{MAX_SHARED_RESUMES, RecordUse};
+use store::{MAX_SHARED_RESUMES, RecordUse, in_one_message};
 
 use super::canary::blocking_reason_from_earlier_runs;
 use super::{BATCH_SIZE, purpose_of_steps};
@@ -87,6 +89,8 @@ pub struct ApplyPlanJob<'a> {
     wait_for_handler: Duration,
     /// Whether the rest of the batch has to be looked up again, because a slow handler or a retry has let its lookups grow old.
     is_postponed: bool,
+    /// The rows of the first steps, which were read with the audit log. Only the first batch uses them.
+    first_rows: Rows,
 }
 
 type Rows = Vec<Result<RecordWithHistory, RecordProcessingError>>;
@@ -96,6 +100,8 @@ struct PlanStepWithResult<'a> {
     step: &'a SavedPlanStep,
     /// The record as it was when the step was armed.
     before: Option<Box<Record>>,
+    /// The record as it was read last, and the time of that reading.
+    latest: Option<(Box<Record>, Instant)>,
     result: Option<PlanStepResult>,
 }
 
@@ -104,8 +110,13 @@ impl<'a> PlanStepWithResult<'a> {
         Self {
             step,
             before: None,
+            latest: None,
             result: None,
         }
+    }
+
+    fn note_reading(&mut self, read: &RecordWithHistory) {
+        self.latest = Some((Box::new(read.detail.record.clone()), read.at));
     }
 
     fn status(&self) -> Option<PlanStepStatus> {
@@ -126,13 +137,26 @@ impl<'a> ApplyPlanJob<'a> {
         session: &'a OperatorSession,
         plan: &'a ConfirmedPlan,
     ) -> Result<Self, StoreError> {
+        let store = &session.store;
         for step in plan.steps() {
             if let Some(statement) = step.statement() {
                 session.set_statement(&step.id, statement);
             }
         }
-        let applied = session.store.applied_plan_step_hashes(plan.steps()).await?;
-        let earlier = session.store.recent_changes_contradicting_plan().await?;
+        let first: Vec<_> = plan.steps().iter().take(FIRST_BATCH_SIZE).collect();
+        let (visible, applied, earlier, mut first_rows) = in_one_message(join4(
+            store.ensure_all_rows_visible(),
+            store.applied_plan_step_hashes(plan.steps()),
+            store.recent_changes_contradicting_plan(),
+            read_rows_of_steps(session, &first),
+        ))
+        .await;
+        visible?;
+        let (applied, earlier) = (applied?, earlier?);
+        if !applied.is_empty() {
+            // An earlier run's last change may have arrived after these rows were read.
+            first_rows.clear();
+        }
         let mut objection = Box::pin(blocking_reason_from_earlier_runs(
             session,
             plan.steps(),
@@ -160,6 +184,7 @@ impl<'a> ApplyPlanJob<'a> {
             trial: Trial::Untried,
             wait_for_handler: WAIT_FOR_HANDLER,
             is_postponed: false,
+            first_rows,
         })
     }
 
@@ -286,22 +311,16 @@ impl<'a> ApplyPlanJob<'a> {
             return false;
         }
         let next: Vec<&SavedPlanStep> = self.rest.iter().take(count).collect();
-        let read: Result<Vec<_>, _> = self.read_rows(&next).await.into_iter().collect();
+        let rows = self.read_rows(&next).await;
+        let read: Result<Vec<_>, _> = rows.into_iter().collect();
         read.is_ok_and(|records| self.plan.only_requests_approval(&records))
     }
 
     async fn read_rows(&self, steps: &[&SavedPlanStep]) -> Rows {
-        let (store, mut ids) = (&self.session.store, Vec::new());
-        for step in steps {
-            if let Some(order) = &step.named_order {
-                store.remember_order_id(&step.id, order.clone());
-            }
-            if let Some(payment) = &step.tied_payment {
-                store.remember_payment_id(&step.id, payment.clone());
-            }
-            ids.push(step.id.clone());
+        match self.first_rows.get(..steps.len()) {
+            Some(rows) => rows.to_vec(),
+            None => read_rows_of_steps(self.session, steps).await,
         }
-        self.session.read_records(&ids).await
     }
 
     fn lookup_purpose(&self) -> LookupPurpose {
@@ -322,6 +341,7 @@ impl<'a> ApplyPlanJob<'a> {
         let session = self.session;
         let steps: Vec<&SavedPlanStep> = slots.iter().map(|slot| slot.step).collect();
         let rows = Box::pin(self.read_rows(&steps)).await;
+        self.first_rows.clear();
         let (due, records) = Box::pin(self.precheck_steps(slots, rows)).await;
         let (due, records) = Box::pin(self.request_with_planned_lookups(due, records)).await;
         let purpose = self.lookup_purpose();
@@ -376,6 +396,7 @@ impl<'a> ApplyPlanJob<'a> {
         for (slot, answer) in due.into_iter().zip(answers) {
             let next = answer.and_then(|(record, _)| {
                 slot.before = Some(Box::new(record.detail.record.clone()));
+                slot.note_reading(&record);
                 Ok(self.plan.next(
                     slot.step,
                     &record,
@@ -439,4 +460,18 @@ impl<'a> ApplyPlanJob<'a> {
         }
         (due, records)
     }
+}
+
+async fn read_rows_of_steps(session: &OperatorSession, steps: &[&SavedPlanStep]) -> Rows {
+    let (store, mut ids) = (&session.store, Vec::new());
+    for step in steps {
+        if let Some(order) = &step.named_order {
+            store.remember_order_id(&step.id, order.clone());
+        }
+        if let Some(payment) = &step.tied_payment {
+            store.remember_payment_id(&step.id, payment.clone());
+        }
+        ids.push(step.id.clone());
+    }
+    session.read_records(&ids).await
 }

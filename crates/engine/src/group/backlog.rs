@@ -6,6 +6,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
+use futures_util::future::{join, join_all};
 use guard::saved_plan::KnownFinding;
 use guard::uncharged::Chosen;
 use monitor::backlog::{
@@ -19,6 +20,7 @@ use payments::record::Record;
 use payments::resume::NamedStep;
 use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::RuleState;
+use store::in_one_message;
 
 use super::{BulkProposals, PlanningJob};
 use crate::act::executor::LookupStorage;
@@ -261,13 +263,14 @@ async fn read_without_abandoned(
     session: &OperatorSession,
 ) -> Result<(UnresolvedPaymentBacklog, usize), StoreError> {
     let store = &session.store;
-    let all = store.read_backlog().await?;
+    let loading = (session.providers.iter()).map(|account| account.ensure_state_loaded());
+    let (all, _) = in_one_message(join(store.read_backlog(), join_all(loading))).await;
+    let all = all?;
     let open = count_unknown(&all).unwrap_or(0);
     if open <= MAX_ABANDONED_TO_ASK_ABOUT || store.sets_payments_aside() {
         return Ok((all, 0));
     }
     for account in &session.providers {
-        account.ensure_state_loaded().await;
         if account.may_know_abandoned(open, MAX_ABANDONED_TO_ASK_ABOUT)
             && account.unselected_databases.is_empty()
         {

@@ -11,11 +11,13 @@ use std::collections::BTreeSet;
 use guard::saved_plan::SavedPlanStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
+use payments::record::Record;
+use payments::time::Instant;
 use reconcile::rule::{RuleMetadata, RuleViolation};
 use store::RecordUse;
 use store::audit::contradictions::ContradictedChange;
 
-use crate::act::session::{OperatorSession, RecordProcessingError};
+use crate::act::session::OperatorSession;
 
 /// The consistency rules that the first payment of a run satisfied before it was changed.
 pub(super) struct RulesSatisfiedBeforeChange {
@@ -39,8 +41,12 @@ pub(super) enum CanaryCheck {
 type RuleResults = Vec<(RuleMetadata, Vec<RuleViolation>)>;
 
 impl RulesSatisfiedBeforeChange {
-    pub async fn read_before_change(session: &OperatorSession, id: &RecordId) -> Self {
-        let ids = check_rules(session, id).await.map(|results| {
+    pub async fn read_before_change(
+        session: &OperatorSession,
+        record: &Record,
+        at: Instant,
+    ) -> Self {
+        let ids = check_rules(session, record, at).await.map(|results| {
             let satisfied = results
                 .into_iter()
                 .filter(|(_, violations)| violations.is_empty());
@@ -52,9 +58,11 @@ impl RulesSatisfiedBeforeChange {
     pub async fn recheck_after_change(
         self,
         session: &OperatorSession,
-        id: &RecordId,
+        record: &Record,
+        at: Instant,
     ) -> CanaryCheck {
-        let Some((satisfied, results)) = self.ids.zip(check_rules(session, id).await) else {
+        let Some((satisfied, results)) = self.ids.zip(check_rules(session, record, at).await)
+        else {
             return CanaryCheck::Interrupted;
         };
         for (rule, violations) in results {
@@ -100,7 +108,16 @@ pub(super) async fn blocking_reason_from_earlier_runs(
             continue;
         }
         let Some(rule) = &change.rule else { continue };
-        let results = check_rules(session, &id).await.unwrap_or_default();
+        let ids = std::slice::from_ref(&id);
+        let Some(Ok(read)) = session
+            .read_records_for(ids, RecordUse::OwnRows)
+            .await
+            .pop()
+        else {
+            continue;
+        };
+        let results = check_rules(session, &read.detail.record, read.at).await;
+        let results = results.unwrap_or_default();
         if results
             .iter()
             .any(|(checked, violations)| checked.id == *rule && !violations.is_empty())
@@ -116,25 +133,15 @@ pub(super) async fn blocking_reason_from_earlier_runs(
 
 /// Checks the consistency rules for one payment, and returns `None` if the database could not be reached. Rules that
 /// fail or time out have no result, because they would do the same for every other payment.
-async fn check_rules(session: &OperatorSession, id: &RecordId) -> Option<RuleResults> {
-    match query_rule_violations(session, id).await {
-        Err(RecordProcessingError::Store(StoreError::Unreachable { .. })) => None,
+async fn check_rules(
+    session: &OperatorSession,
+    record: &Record,
+    read_at: Instant,
+) -> Option<RuleResults> {
+    // A rule finds rows by the time of their last change, or of their creation where none is stored.
+    let times = [record.created_at, record.changed_at, read_at];
+    match session.store.check_rules_for_record(record, &times).await {
+        Err(StoreError::Unreachable { .. }) => None,
         results => Some(results.unwrap_or_default()),
     }
-}
-
-async fn query_rule_violations(
-    session: &OperatorSession,
-    id: &RecordId,
-) -> Result<RuleResults, RecordProcessingError> {
-    let mut read = session
-        .read_records_for(std::slice::from_ref(id), RecordUse::OwnRows)
-        .await;
-    let history = read
-        .pop()
-        .ok_or_else(|| RecordProcessingError::NoRecord(id.clone()))??;
-    let record = &history.detail.record;
-    // A rule finds rows by the time of their last change, or of their creation where none is stored.
-    let times = [record.created_at, record.changed_at, history.at];
-    Ok(session.store.check_rules_for_record(record, &times).await?)
 }

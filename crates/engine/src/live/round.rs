@@ -14,8 +14,8 @@ use futures_util::future::{BoxFuture, OptionFuture, join};
 use super::Reconciler;
 use super::comparer::Comparer;
 use crate::account::databases::match_charges_and_check_clock;
-use crate::charges::{Pace, Stretches};
 use crate::clock;
+use crate::stretches::{Pace, Stretches};
 use provider::HttpProvider;
 use reconcile::{
     BookedRefundSelection, ChargePeriodToList, ListedPeriod, ReconciliationFailure,

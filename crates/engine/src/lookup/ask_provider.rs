@@ -15,9 +15,12 @@ mod own_charges;
 mod periods;
 mod together;
 
+use futures_util::future::join;
 use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderChargeSearchCoverage};
 use payments::query::ProviderLookUpQuery;
+use store::in_one_message;
+use store::operations::attribution::SentIds;
 
 use super::LookupPurpose;
 use crate::account::ProviderAccountContext;
@@ -55,8 +58,10 @@ pub async fn ask_provider_about_payments(
     if queries.is_empty() {
         return Vec::new();
     }
-    let mut lookup = BatchLookup::begin(store, account, purpose, role).await;
-    match Box::pin(lookup.run(queries)).await {
+    let beginning = BatchLookup::begin(store, account, purpose, role);
+    let (mut lookup, ids) = in_one_message(join(beginning, store.read_sent_ids(queries))).await;
+    let running = async { Box::pin(lookup.run(queries, ids?)).await };
+    match running.await {
         Ok(results) => results,
         Err(error) => {
             let outcome = LookupOutcome::Unreachable {
@@ -72,8 +77,12 @@ pub async fn ask_provider_about_payments(
 }
 
 impl BatchLookup<'_> {
-    async fn run(&mut self, queries: &[ProviderLookUpQuery]) -> Result<Vec<Evidence>, StoreError> {
-        let subjects = self.read_subjects(queries).await?;
+    async fn run(
+        &mut self,
+        queries: &[ProviderLookUpQuery],
+        ids: SentIds,
+    ) -> Result<Vec<Evidence>, StoreError> {
+        let subjects = self.subjects(queries, ids);
         self.stored_ids = (queries
             .iter()
             .filter_map(|query| query.provider_ref.clone()))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
 use payments::evidence::ObservedCharge;
 use payments::ids::{ProviderAccount, ProviderRef};
@@ -13,11 +13,16 @@ use reconcile::{
     ProviderChargeCache, ReconciliationFailure, ReconciliationState, TURNS_PER_STEP,
     merge_touching_windows,
 };
+use store::in_one_message;
 
 use crate::account::ProviderAccountContext;
 use crate::account::databases::{SharedDatabases, SlowDatabasePolicy};
-use crate::charges::{Pace, Slice, Stretches, read_charges};
+use crate::charges::{Slice, read_charges};
 use crate::clock;
+use crate::stretches::{Pace, Stretches};
+
+/// The rows of listed charges are searched for once more than this many have arrived, since each search is a round trip.
+const CHARGES_TO_COLLECT: usize = 400;
 
 pub(super) type AccountPeriod = (Option<ProviderAccount>, TimeWindow);
 
@@ -102,14 +107,13 @@ impl<'a> Listing<'a> {
         let accounts = std::slice::from_ref(&account);
         let stretch = stretches.begin_newest(&mut self.databases, wanted, accounts, positions);
         let mut stretch = Box::pin(stretch).await;
-        while let Some(charges) = (stretch.next_charges(self.databases.charges_to_collect())).await
-        {
+        let least = self.databases.charges_to_collect().max(CHARGES_TO_COLLECT);
+        while let Some(charges) = stretch.next_charges(least).await {
             Box::pin(self.collect(charges)).await?;
         }
         let window = stretch.window;
         let (paid, coverage) = stretch.finish();
         (coverage.of(account.as_ref())).map_err(|failure| failure.on(account.as_ref()))?;
-        self.databases.check_all_rows_visible().await;
         self.databases.ensure_all_respond()?;
         positions.extend(coverage.positions);
         self.collector.add_own_period(window, &paid);
@@ -203,7 +207,10 @@ impl<'a> Listing<'a> {
         let provider = self.context.provider();
         let rows =
             (self.databases).rows_matching_listed_charges(provider, self.state, &mut charges);
-        let rows = rows.await;
+        let mut checked = self.context.databases();
+        checked.slow_databases = SlowDatabasePolicy::Await;
+        let (rows, ()) = in_one_message(join(rows, checked.check_all_rows_visible())).await;
+        checked.ensure_all_respond()?;
         self.databases.ensure_all_respond()?;
         self.collector.add_charges(charges, &rows);
         Ok(())

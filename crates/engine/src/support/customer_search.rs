@@ -12,19 +12,19 @@ use std::time::Duration;
 use crate::account::ProviderAccountContext;
 use crate::account::calibration::calibrate_provider;
 use crate::account::request_keys;
+use crate::charges::{Slice, read_charges};
 use crate::clock;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;
 use payments::balance::PAYER_HISTORY;
 use payments::evidence::ObservedCharge;
-use payments::ids::ProviderAccount;
 use payments::names::PaymentDisplayInfo;
 use payments::policy::ChargeFilter;
 use payments::query::TimeWindow;
 use payments::time::format_duration_for_prose;
-use provider::{ChargeListCursor, HttpProvider, ListNotRead};
-use reconcile::{DatabaseRowMatches, PaymentRow};
+use provider::{HttpProvider, ListNotRead};
+use reconcile::{DatabaseRowMatches, ListedCharge, PaymentRow};
 use triage::candidates::{MatchedField, PaymentSearchMatch};
 use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::SearchTerm;
@@ -121,29 +121,39 @@ impl ChargesOfAddress {
         }
         calibrate_provider(store, provider).await;
         let known = Box::pin(account.connected_accounts()).await;
-        let (elapsed, to, back) = (clock::stopwatch(), clock::now().0, account.scope.back);
+        let (to, back) = (clock::now().0, account.scope.back);
         let window = TimeWindow {
             from: back.before(to),
             to,
         };
-        let all = known.accounts.len();
-        let accounts = [None].into_iter().chain(known.accounts.iter().map(Some));
-        for (nth, listed) in accounts.enumerate() {
-            let mut rest = Some(ChargeListCursor::from(window).in_account(listed.cloned()));
-            while let Some(cursor) = rest {
-                if elapsed() > LISTING_TIME {
-                    self.gap = Some(match nth.checked_sub(1) {
-                        None => "there was only time for its newest charges".to_owned(),
-                        Some(done) => {
-                            format!(
-                                "there was only time for {done} of its {all} connected accounts"
-                            )
-                        }
-                    });
-                    return;
-                }
-                rest = self.add_from_page(account, listed, cursor, address).await;
+        let connected = known.accounts.iter().cloned().map(Some);
+        let accounts: Vec<_> = [None].into_iter().chain(connected).collect();
+        let slices = accounts
+            .iter()
+            .map(|of| Slice::new(of.clone(), window).page_by_page());
+        let mut reading = read_charges(&account.provider, slices.collect());
+        let listing = async {
+            while let Some(charges) = reading.next_charges(0).await {
+                self.add_with_address(account, charges, address);
             }
+        };
+        let ended = clock::with_timeout(LISTING_TIME, listing).await;
+        let coverage = reading.into_coverage();
+        let results = accounts.iter().map(|of| coverage.of(of.as_ref()));
+        let mut failures: Vec<_> = results.filter_map(Result::err).collect();
+        if ended.is_none() {
+            let all = known.accounts.len();
+            self.gap = Some(match coverage.of(None) {
+                Err(_) => "there was only time for its newest charges".to_owned(),
+                Ok(()) => format!(
+                    "there was only time for {} of its {all} connected accounts",
+                    all - failures.len()
+                ),
+            });
+            return;
+        }
+        if let Some(failure) = failures.pop() {
+            self.gap = Some(failure.why);
         }
         self.gap = self.gap.take().or(known.gap);
         if self.charges.is_empty() && !store.knows_addresses() {
@@ -154,35 +164,22 @@ impl ChargesOfAddress {
         }
     }
 
-    /// Keeps the charges of one page that have this address. Returns the cursor of the next page.
-    async fn add_from_page(
+    fn add_with_address(
         &mut self,
         account: &ProviderAccountContext,
-        listed: Option<&ProviderAccount>,
-        cursor: ChargeListCursor,
+        charges: Vec<ListedCharge>,
         address: &str,
-    ) -> Option<ChargeListCursor> {
-        let page = account
-            .provider()
-            .list_next_charge_pages(cursor.page_by_page());
-        let page = match Box::pin(page).await {
-            Ok(page) => page,
-            Err(failure) => {
-                self.gap = Some(failure.why);
-                return None;
-            }
-        };
-        for charge in page.charges {
-            let own = charge.details.email.as_deref();
+    ) {
+        for listed in charges {
+            let own = listed.charge.details.email.as_deref();
             if own.is_none_or(|own| own.to_lowercase() != address.to_lowercase()) {
                 continue;
             }
-            if let Some(listed) = listed {
-                account.remember_account_of(&charge, listed);
+            if let Some(connected) = &listed.account {
+                account.remember_account_of(&listed.charge, connected);
             }
-            self.add(charge);
+            self.add(listed.charge);
         }
-        page.rest
     }
 }
 

@@ -42,35 +42,48 @@ pub(crate) fn detect_installed_schema_request() -> StatementRequest {
     StatementRequest::catalogue_query(INSTALLATION_MARKERS_SQL, &[])
 }
 
-/// Returns the installed version of schema `unstuck`, and whether the queries can read it.
-pub(crate) async fn read_schema_version(
-    reading: &mut ReadOnlyConnection,
-) -> Result<(SchemaVersion, SchemaInstallLevel), StoreError> {
-    let traces: UnstuckSchemaPresence = expect_single_row(
-        reading
-            .query_catalogue(INSTALLATION_MARKERS_SQL, &[])
-            .await?,
-    )?;
-    let too_old = || StoreError::CannotAnswer {
+fn too_old() -> StoreError {
+    StoreError::CannotAnswer {
         why: UPGRADE_NEEDED_MESSAGE.to_owned(),
-    };
+    }
+}
+
+/// Returns whether the queries can read schema `unstuck`. If so, the next message asks for its version.
+pub(crate) async fn detect_installation(
+    reading: &mut ReadOnlyConnection,
+) -> Result<SchemaInstallLevel, StoreError> {
+    let traces: UnstuckSchemaPresence =
+        expect_single_row(reading.fetch(&detect_installed_schema_request()).await?)?;
     if !traces.has_number {
         if traces.has_log {
             return Err(too_old());
         }
-        return Ok((SchemaVersion::Missing, SchemaInstallLevel::No));
+        return Ok(SchemaInstallLevel::No);
     }
     if !traces.may_read_number {
-        return Ok((SchemaVersion::Current, SchemaInstallLevel::Hidden));
+        return Ok(SchemaInstallLevel::Hidden);
     }
-    let number = expect_single_row(reading.query_catalogue(VERSION_NUMBER_SQL, &[]).await?)?;
-    let version = match number {
-        ..OLDEST_READABLE_VERSION => return Err(too_old()),
-        OLDEST_READABLE_VERSION..CURRENT_SCHEMA_VERSION => SchemaVersion::Older(number),
-        CURRENT_SCHEMA_VERSION => SchemaVersion::Current,
-        _ => SchemaVersion::Newer(number),
+    reading.send_with_next(StatementRequest::catalogue_query(VERSION_NUMBER_SQL, &[]));
+    Ok(SchemaInstallLevel::Current)
+}
+
+pub(crate) async fn read_schema_version(
+    installed: SchemaInstallLevel,
+    reading: &mut ReadOnlyConnection,
+) -> Result<SchemaVersion, StoreError> {
+    let number = match installed {
+        SchemaInstallLevel::No => return Ok(SchemaVersion::Missing),
+        SchemaInstallLevel::Hidden => return Ok(SchemaVersion::Current),
+        SchemaInstallLevel::Current => {
+            expect_single_row(reading.query_catalogue(VERSION_NUMBER_SQL, &[]).await?)?
+        }
     };
-    Ok((version, SchemaInstallLevel::Current))
+    match number {
+        ..OLDEST_READABLE_VERSION => Err(too_old()),
+        OLDEST_READABLE_VERSION..CURRENT_SCHEMA_VERSION => Ok(SchemaVersion::Older(number)),
+        CURRENT_SCHEMA_VERSION => Ok(SchemaVersion::Current),
+        _ => Ok(SchemaVersion::Newer(number)),
+    }
 }
 
 impl SchemaVersion {

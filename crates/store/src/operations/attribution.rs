@@ -142,6 +142,53 @@ rows! {
     }
 }
 
+pub struct SentIds(Vec<IdsSentToProvider>);
+
+impl SentIds {
+    /// Rewrites the queries for which these ids were read. The links say which of the ids the provider has.
+    pub fn apply_to(
+        self,
+        queries: &[ProviderLookUpQuery],
+        links: &ChargeFieldLinks,
+    ) -> Vec<LookUpQueryWithIdsAsSent> {
+        let unchanged = |query: &ProviderLookUpQuery| LookUpQueryWithIdsAsSent {
+            query: query.clone(),
+            life: None,
+            first_row_at: None,
+        };
+        let mut sent: Vec<LookUpQueryWithIdsAsSent> = queries.iter().map(unchanged).collect();
+        for names in self.0 {
+            let Some(LookUpQueryWithIdsAsSent {
+                query,
+                life,
+                first_row_at,
+            }) = sent.get_mut(names.nth)
+            else {
+                continue;
+            };
+            query.account = names.account;
+            if links.has_link_for_column(ChargeLinkColumn::Reference) {
+                query.payment = names.reference;
+            }
+            if links.has_link_for_column(ChargeLinkColumn::OrderCode) {
+                query.order = names.order_code;
+            }
+            let first_use = query.window.map(|window| window.from);
+            let began_at = names.began_at.into_iter().chain(first_use).min();
+            *first_row_at = if query.id.as_charge().is_some() {
+                names.began_at
+            } else {
+                began_at
+            };
+            *life = began_at.map(|began_at| OrderTimeSpan {
+                began_at,
+                changed_at: names.changed_at.unwrap_or(began_at),
+            });
+        }
+        sent
+    }
+}
+
 impl PgStore {
     /// Returns the newest paid payments of at least this age. They are used to test that the provider's lookups find
     /// known charges.
@@ -177,18 +224,15 @@ impl PgStore {
         {
             return Ok(queries.to_vec());
         }
-        let sent = self
-            .read_provider_ids_and_order_times(queries, links)
-            .await?;
+        let sent = self.read_sent_ids(queries).await?.apply_to(queries, links);
         Ok(sent.into_iter().map(|one| one.query).collect())
     }
 
-    /// Like [`Self::translate_to_provider_ids`], and reads the times of each payment's order too.
-    pub async fn read_provider_ids_and_order_times(
+    /// Reads every id of these payments that may have been sent to the provider, and the times of their orders.
+    pub async fn read_sent_ids(
         &self,
         queries: &[ProviderLookUpQuery],
-        links: &ChargeFieldLinks,
-    ) -> Result<Vec<LookUpQueryWithIdsAsSent>, StoreError> {
+    ) -> Result<SentIds, StoreError> {
         let asked = queries
             .iter()
             .enumerate()
@@ -200,43 +244,9 @@ impl PgStore {
             });
         let given = [SqlParameter::json(&asked.collect::<Vec<_>>())];
         let (rows, _) = self
-            .run_interactive_query::<IdsSentToProvider>(NamedQuery::SentNames, &given)
+            .run_interactive_query(NamedQuery::SentNames, &given)
             .await?;
-        let unchanged = |query: &ProviderLookUpQuery| LookUpQueryWithIdsAsSent {
-            query: query.clone(),
-            life: None,
-            first_row_at: None,
-        };
-        let mut sent: Vec<LookUpQueryWithIdsAsSent> = queries.iter().map(unchanged).collect();
-        for names in rows {
-            let Some(LookUpQueryWithIdsAsSent {
-                query,
-                life,
-                first_row_at,
-            }) = sent.get_mut(names.nth)
-            else {
-                continue;
-            };
-            query.account = names.account;
-            if links.has_link_for_column(ChargeLinkColumn::Reference) {
-                query.payment = names.reference;
-            }
-            if links.has_link_for_column(ChargeLinkColumn::OrderCode) {
-                query.order = names.order_code;
-            }
-            let first_use = query.window.map(|window| window.from);
-            let began_at = names.began_at.into_iter().chain(first_use).min();
-            *first_row_at = if query.id.as_charge().is_some() {
-                names.began_at
-            } else {
-                began_at
-            };
-            *life = began_at.map(|began_at| OrderTimeSpan {
-                began_at,
-                changed_at: names.changed_at.unwrap_or(began_at),
-            });
-        }
-        Ok(sent)
+        Ok(SentIds(rows))
     }
 
     pub async fn order_payment_model(&self) -> Result<OrderPaymentModel, StoreError> {

@@ -233,7 +233,7 @@ pub async fn generate_install_script(
             options,
             options.read_within,
             "install",
-            crate::connect::initial_inspection_queries(),
+            crate::connect::initial_inspection_queries(options),
             work,
         )
         .await;

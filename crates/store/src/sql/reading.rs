@@ -5,6 +5,7 @@
 //! writable. A failed query ends the transaction, and the next query starts a new one, so only the
 //! failed result is NOT KNOWN.
 
+mod gathering;
 mod prefetch;
 mod request;
 mod script;
@@ -33,6 +34,8 @@ use crate::rows::{Field, ResultRowReader};
 use crate::sql::operator_role;
 use crate::trusted_statement_sql;
 use failpoint::step;
+pub(crate) use gathering::GatheredRead;
+pub use gathering::in_one_message;
 use mapping::database::ResultColumnTypes;
 use mapping::statement::Checked;
 use mapping::{PlanCacheMode, built_in};
@@ -152,6 +155,8 @@ pub struct ReadOnlyConnection {
     prepared: PreparedStatements,
     /// The prefetched query results that have not been used yet.
     fetched: VecDeque<PrefetchedResult>,
+    /// A request that goes with the next message, whatever that is for.
+    deferred: Option<StatementRequest>,
     /// The time at which the last transaction ended.
     used_at: Instant,
     pub(crate) working_set: Option<Arc<WorkingSet>>,
@@ -193,6 +198,7 @@ impl ReadOnlyConnection {
             lost: None,
             transaction: ReadTransactionState::None,
             fetched: VecDeque::new(),
+            deferred: None,
             used_at: monotonic_now(),
             working_set: None,
             allowed: Duration::ZERO,
@@ -267,15 +273,7 @@ impl ReadOnlyConnection {
         what: &str,
         ahead: &PrefetchRequests,
     ) -> Result<(), StoreError> {
-        self.deadline = monotonic_now() + time;
-        self.allowed = time;
-        self.working_set.clone_from(&ahead.working_set);
-        self.plans = ahead.plans.unwrap_or(self.usual_plans);
-        self.watch.take_yield();
-        self.asked = 0;
-        self.fit = SqlFitsCurrentTables::Fine;
-        self.watch
-            .set_pid(self.keeps_prepared_statements().then_some(self.session.pid));
+        self.reset_for(time, ahead);
         let patience = self.deadline + DEADLINE_GRACE_PERIOD;
         let ahead = PrefetchRequests::new(ahead.requests.iter().cloned(), ahead.then);
         let watch = Arc::clone(&self.watch);
@@ -293,6 +291,18 @@ impl ReadOnlyConnection {
         }
     }
 
+    fn reset_for(&mut self, time: Duration, ahead: &PrefetchRequests) {
+        self.deadline = monotonic_now() + time;
+        self.allowed = time;
+        self.working_set.clone_from(&ahead.working_set);
+        self.plans = ahead.plans.unwrap_or(self.usual_plans);
+        self.watch.take_yield();
+        self.asked = 0;
+        self.fit = SqlFitsCurrentTables::Fine;
+        self.watch
+            .set_pid(self.keeps_prepared_statements().then_some(self.session.pid));
+    }
+
     /// Runs `work` in the read-only transaction that is already open, and commits it.
     pub(crate) async fn run_and_commit<T>(
         &mut self,
@@ -306,6 +316,7 @@ impl ReadOnlyConnection {
         let working = async {
             let result = work(self).await;
             self.fetched.clear();
+            self.deferred = None;
             self.working_set = None;
             self.ensure_not_lost()?;
             if self.transaction == ReadTransactionState::Open {

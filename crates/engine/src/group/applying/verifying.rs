@@ -104,6 +104,9 @@ impl<'a> ApplyPlanJob<'a> {
         let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
         let read = Box::pin(self.session.read_back(&ids, RecordUse::OwnRows)).await;
         for (slot, after) in done.into_iter().zip(read) {
+            if let Ok(after) = &after {
+                slot.note_reading(after);
+            }
             let result = slot.result.insert(verified_step_result(slot.step, after));
             self.log_unexpected_step_result(slot.step, result, None)
                 .await;

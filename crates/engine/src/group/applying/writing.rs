@@ -1,7 +1,7 @@
 //! Sends the changes of a batch. The first of each kind goes alone, and is checked before the others follow.
 //!
-//! Every change directly follows a reading of the provider. So where a canary has come between the lookup of a batch and its
-//! other changes, those get a final check of their own.
+//! Every change directly follows a reading of the provider. So where a canary or a resend has come between the lookup of a
+//! batch and its other changes, those get a final check of their own.
 
 use guard::plan::{Armed, planned_external_command};
 use guard::saved_plan::{PlanStepResult, PlanStepStatus};
@@ -25,7 +25,10 @@ impl<'a> ApplyPlanJob<'a> {
         let (resends, changes): (Vec<_>, Vec<_>) = changes
             .into_iter()
             .partition(|(slot, _)| slot.step.resends_webhook());
-        Box::pin(self.resend_webhooks(resends)).await;
+        if !resends.is_empty() {
+            Box::pin(self.resend_webhooks(resends)).await;
+            check = FinalProviderCheck::Separate(self.lookup_purpose());
+        }
         for (slot, armed) in changes {
             if self.halted.is_some() || self.is_postponed {
                 break;
@@ -36,7 +39,7 @@ impl<'a> ApplyPlanJob<'a> {
                 // A batch usually has one retry. Any further one needs a new lookup and a new search for other purchases.
                 self.is_postponed = true;
             } else if has_command || !self.verified.contains(&slot.step.kind()) {
-                Box::pin(self.apply_canary_change(slot, armed)).await;
+                Box::pin(self.apply_canary_change(slot, armed, check)).await;
                 check = FinalProviderCheck::Separate(self.lookup_purpose());
             } else {
                 slots.push(slot);
@@ -71,16 +74,21 @@ impl<'a> ApplyPlanJob<'a> {
 
     /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
     /// that the payment satisfied before.
-    async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
+    async fn apply_canary_change(
+        &mut self,
+        slot: &mut PlanStepWithResult<'a>,
+        armed: Armed,
+        check: FinalProviderCheck,
+    ) {
         let step = slot.step;
         let has_command = planned_external_command(&step.promises).is_some();
         // The team's command may write its rows in several steps, so the rules cannot judge it at once.
-        let satisfied = if has_command || self.plan.steps().len() == 1 {
-            None
-        } else {
-            Some(RulesSatisfiedBeforeChange::read_before_change(self.session, &step.id).await)
+        let satisfied = match &slot.latest {
+            Some((record, at)) if !has_command && self.plan.steps().len() > 1 => Some(
+                RulesSatisfiedBeforeChange::read_before_change(self.session, record, *at).await,
+            ),
+            Some(_) | None => None,
         };
-        let check = FinalProviderCheck::Separate(self.lookup_purpose());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         if has_command {
@@ -94,9 +102,12 @@ impl<'a> ApplyPlanJob<'a> {
             return;
         };
         if result.status == PlanStepStatus::Done
-            && let Some(satisfied) = satisfied
+            && let Some((satisfied, (record, at))) = satisfied.zip(slot.latest.as_ref())
         {
-            match satisfied.recheck_after_change(self.session, &step.id).await {
+            match satisfied
+                .recheck_after_change(self.session, record, *at)
+                .await
+            {
                 CanaryCheck::Passed => {}
                 CanaryCheck::Violated { rule, why } => {
                     *result = PlanStepResult::new(PlanStepStatus::Contradicted, why);

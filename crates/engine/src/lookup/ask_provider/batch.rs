@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join;
 use payments::evidence::{Evidence, LookUpCalibrationResult, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::ChargeFieldLinks;
@@ -53,11 +54,12 @@ impl<'a> BatchLookup<'a> {
         purpose: LookupPurpose,
         role: ProviderRole,
     ) -> Self {
-        account.ensure_state_loaded().await;
         if !purpose.is_fresh() {
+            account.ensure_state_loaded().await;
             account.reuse_saved_calibration();
         }
-        let report = calibrate_provider(store, account.provider()).await;
+        let calibrating = calibrate_provider(store, account.provider());
+        let (report, ()) = join(calibrating, account.ensure_state_loaded()).await;
         let state = account.store_calibration_and_clone_state(&report);
         Self {
             store,

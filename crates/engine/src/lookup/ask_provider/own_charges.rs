@@ -3,13 +3,13 @@
 //! That hour is listed even where saved evidence covers it. The list also shows checkouts that can still be paid, and the
 //! payer, which is never saved.
 
-use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderTimeSpan};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
 use provider::{AttemptPeriodListing, LookUpReply};
 use reconcile::{CandidateMatchStrength, LookedUpPayment, OrderSearchResult};
+use store::operations::attribution::SentIds;
 
 use super::{BatchLookup, ProviderRole};
 
@@ -74,12 +74,12 @@ impl<'q> OwnCharges<'q> {
 }
 
 impl BatchLookup<'_> {
-    pub(super) async fn read_subjects<'q>(
+    pub(super) fn subjects<'q>(
         &self,
         queries: &'q [ProviderLookUpQuery],
-    ) -> Result<Vec<Subject<'q>>, StoreError> {
-        let reading = (self.store).read_provider_ids_and_order_times(queries, &self.links);
-        let all_sent = reading.await?;
+        ids: SentIds,
+    ) -> Vec<Subject<'q>> {
+        let all_sent = ids.apply_to(queries, &self.links);
         // An order without times may have been charged at any time. The extra day keeps the margins before `began_at`
         // after the epoch, and with the earlier `changed_at` no list counts as outdated by a change of the order.
         let always = OrderTimeSpan {
@@ -101,7 +101,7 @@ impl BatchLookup<'_> {
                 first_row_at: sent.first_row_at,
             });
         }
-        Ok(subjects)
+        subjects
     }
 
     pub(super) async fn ask_about_each<'q>(

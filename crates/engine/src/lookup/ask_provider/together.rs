@@ -20,6 +20,7 @@ use super::changes::Changes;
 use super::periods::{WeighedPeriods, sales_for, time_of};
 use super::{BatchLookup, OwnCharges, ProviderRole, Subject};
 use crate::account::MIN_PAYMENTS_TO_SHARE;
+use crate::clock;
 
 /// The longest time that is listed for one order. A few old payments must not keep the others from sharing a list.
 const MAX_UNLISTED_DURATION: Seconds = Seconds(3 * 3_600);
@@ -74,7 +75,24 @@ impl BatchLookup<'_> {
             return Settled::new();
         };
         self.list_weighed(listing).await;
+        if !self.purpose.is_fresh() {
+            Box::pin(self.catch_up_after_long_listing(subjects)).await;
+        }
         Box::pin(self.settle_by_lists(subjects)).await
+    }
+
+    /// A lookup is as old as its oldest request, so a long listing would leave the plan outdated. Its charges are then
+    /// treated like saved ones, and the time since is listed too.
+    async fn catch_up_after_long_listing(&mut self, subjects: &[Subject<'_>]) {
+        let now = clock::now().0;
+        if age(self.asked_at, now).0 <= self.store.policy().evidence_freshness.0 / 2 {
+            return;
+        }
+        self.asked_at = now;
+        self.listed.clear();
+        if let Some(rest) = Box::pin(self.weigh_orders(subjects)).await {
+            self.list_weighed(rest).await;
+        }
     }
 
     /// Returns what has to be listed for these orders, unless that costs more than asking about each.

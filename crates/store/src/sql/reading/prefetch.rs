@@ -34,6 +34,11 @@ enum StatementBatchFailureStage {
 }
 
 impl ReadOnlyConnection {
+    /// Has a request prefetched with the next message, if there is one before it is asked for.
+    pub(crate) fn send_with_next(&mut self, request: StatementRequest) {
+        self.deferred = Some(request);
+    }
+
     /// Sends requests together. Asking for one of them afterwards costs no round trip.
     ///
     /// This is only an optimisation: a request that could not be sent here is sent when it is asked
@@ -48,8 +53,9 @@ impl ReadOnlyConnection {
         } else {
             TransactionAfterPrefetch::Continue
         };
+        let deferred = self.deferred.take().filter(|own| !requests.contains(own));
         let mut waiting: VecDeque<StatementRequest> =
-            requests.into_iter().filter(is_batchable).collect();
+            (deferred.into_iter().chain(requests).filter(is_batchable)).collect();
         while !waiting.is_empty()
             && self.lost.is_none()
             && !time_until_deadline(self.deadline).is_zero()

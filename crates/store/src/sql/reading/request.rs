@@ -138,7 +138,7 @@ pub(crate) enum TransactionAfterPrefetch {
 }
 
 /// SQL statements that are sent in one round trip, before their results are needed.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct PrefetchRequests {
     pub(super) requests: Vec<StatementRequest>,
     pub(super) then: TransactionAfterPrefetch,
@@ -158,6 +158,15 @@ impl PrefetchRequests {
             working_set: None,
             plans: None,
         }
+    }
+
+    pub(super) fn is_whole_transaction(&self) -> bool {
+        self.then == TransactionAfterPrefetch::Commit
+            && (self.requests.iter()).all(|request| request.checked.is_batchable())
+    }
+
+    pub(super) fn reads_same_rows_by_key(&self, other: &Self) -> bool {
+        self.working_set.as_ref().map(Arc::as_ptr) == other.working_set.as_ref().map(Arc::as_ptr)
     }
 
     /// Has the whole transaction that begins with these requests reuse one plan for each statement.

@@ -11,8 +11,8 @@ use payments::time::Instant;
 use provider::HttpProvider;
 use reconcile::{ListPositions, ListedCharge, PaymentRow};
 
-use super::{Coverage, MAX_CONCURRENT_SLICES, Reading, Slice, read_charges};
 use crate::account::databases::SharedDatabases;
+use crate::charges::{Coverage, MAX_CONCURRENT_SLICES, Reading, Slice, read_charges};
 
 /// The maximum number of paid rows of a stretch. This limits memory use, and the work that an interruption loses.
 const MAX_ROWS_PER_STRETCH: usize = 10_000;
@@ -23,8 +23,8 @@ const PAID_ROWS_PER_PAGE: usize = 95;
 /// The pages of one slice. The last one may be half empty, so shorter slices cost more requests.
 const PAGES_PER_SLICE: usize = 6;
 
-/// While somebody waits for a lookup, a short stretch is cut into this many slices, of at least two pages each.
-const SLICES_OF_SHORT_LOOKUP: usize = 5;
+/// A lookup's slice leaves this much of its last page for declines and for the charges of stuck payments.
+const ROOM_PER_SLICE: usize = 10;
 
 /// Each database's paid rows, or `None` for one that has not responded.
 type PaidRows = Vec<Option<Vec<PaymentRow>>>;
@@ -63,7 +63,7 @@ pub struct Stretch<'s> {
 impl Stretch<'_> {
     pub async fn next_charges(&mut self, least: usize) -> Option<Vec<ListedCharge>> {
         if let Some(ahead) = &mut self.ahead {
-            ahead.send_up_to(MAX_CONCURRENT_SLICES.saturating_sub(self.reading.running.len()));
+            ahead.send_beside(&self.reading);
         }
         self.reading.next_charges(least).await
     }
@@ -173,14 +173,12 @@ fn split(window: TimeWindow, paid: &PaidRows, pace: Pace) -> Vec<TimeWindow> {
     let rows = paid.iter().flatten().flatten();
     let mut times: Vec<Instant> = rows.map(|row| row.created_at).collect();
     times.sort_unstable_by(|time, other| other.cmp(time));
-    let pages = match pace {
-        Pace::Comparison => PAGES_PER_SLICE,
-        Pace::Lookup => {
-            (times.len() / PAID_ROWS_PER_PAGE / SLICES_OF_SHORT_LOOKUP).clamp(2, PAGES_PER_SLICE)
-        }
+    let rows_per_slice = match pace {
+        Pace::Comparison => PAGES_PER_SLICE * PAID_ROWS_PER_PAGE,
+        Pace::Lookup => rows_for_fewest_waves(times.len()),
     };
     let (mut parts, mut rest) = (Vec::new(), window);
-    let cuts = times.into_iter().step_by(pages * PAID_ROWS_PER_PAGE);
+    let cuts = times.into_iter().step_by(rows_per_slice);
     for from in cuts.skip(1) {
         if rest.from < from && from < rest.to {
             parts.push(TimeWindow { from, ..rest });
@@ -189,6 +187,13 @@ fn split(window: TimeWindow, paid: &PaidRows, pace: Pace) -> Vec<TimeWindow> {
     }
     parts.push(rest);
     parts
+}
+
+/// Returns the size of equal slices that can all be listed side by side, with as few pages each as that allows.
+fn rows_for_fewest_waves(rows: usize) -> usize {
+    let pages = rows.div_ceil(PAID_ROWS_PER_PAGE * MAX_CONCURRENT_SLICES);
+    let most = pages.clamp(1, PAGES_PER_SLICE) * PAID_ROWS_PER_PAGE - ROOM_PER_SLICE;
+    rows.div_ceil(rows.div_ceil(most).max(1)).max(1)
 }
 
 /// Returns the newest part of a window that has about `most` paid rows in each database, and those rows.
