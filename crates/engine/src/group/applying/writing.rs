@@ -39,7 +39,7 @@ impl<'a> ApplyPlanJob<'a> {
                 // A batch usually has one retry. Any further one needs a new lookup and a new search for other purchases.
                 self.is_postponed = true;
             } else if has_command || !self.verified.contains(&slot.step.kind()) {
-                Box::pin(self.apply_canary_change(slot, armed, check)).await;
+                Box::pin(self.apply_canary_change(slot, armed)).await;
                 check = FinalProviderCheck::Separate(self.lookup_purpose());
             } else {
                 slots.push(slot);
@@ -74,12 +74,7 @@ impl<'a> ApplyPlanJob<'a> {
 
     /// Changes a single payment as a trial before the batches, and checks that the change violates no consistency rule
     /// that the payment satisfied before.
-    async fn apply_canary_change(
-        &mut self,
-        slot: &mut PlanStepWithResult<'a>,
-        armed: Armed,
-        check: FinalProviderCheck,
-    ) {
+    async fn apply_canary_change(&mut self, slot: &mut PlanStepWithResult<'a>, armed: Armed) {
         let step = slot.step;
         let has_command = planned_external_command(&step.promises).is_some();
         // The team's command may write its rows in several steps, so the rules cannot judge it at once.
@@ -89,6 +84,7 @@ impl<'a> ApplyPlanJob<'a> {
             ),
             Some(_) | None => None,
         };
+        let check = FinalProviderCheck::Separate(self.lookup_purpose());
         self.execute_and_verify(vec![&mut *slot], vec![armed], check)
             .await;
         if has_command {
