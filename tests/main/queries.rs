@@ -121,6 +121,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
             "get_handed_over",
             "get_reports",
             "get_reported_charges",
+            "get_exported_charges",
             "get_breaks",
             "get_approvals",
             "get_record_approvals",

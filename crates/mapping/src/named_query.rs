@@ -128,6 +128,8 @@ pub enum NamedQuery {
     Reports,
     /// Finds the charges of the pool that name the given payments.
     ReportedCharges,
+    /// Reads the given charges from the loaded reports.
+    ExportedCharges,
     /// Lists the discrepancies (breaks) between settlement reports and our database.
     Breaks,
     /// Pending and recent approval requests.
@@ -186,6 +188,7 @@ impl NamedQuery {
                 | Self::Contradictions
                 | Self::Reports
                 | Self::ReportedCharges
+                | Self::ExportedCharges
                 | Self::Breaks
                 | Self::Evidence
                 | Self::HandedOver

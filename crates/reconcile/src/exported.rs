@@ -9,13 +9,39 @@ use crate::settlement::{BreakKind, SettlementBreak};
 use crate::tracked::TrackedCharge;
 use payments::evidence::{ChargeAmounts, ChargeStatusClass, ObservedCharge};
 use payments::finding::FindingAcknowledgementKey;
-use payments::ids::ProviderName;
+use payments::ids::{ProviderName, ProviderRef};
+use payments::money::Money;
 use payments::time::{Instant, Seconds};
+
+/// What a report says about one charge.
+#[derive(Debug, Clone)]
+pub struct ExportLine {
+    pub id: ProviderRef,
+    pub money: Money,
+    pub at: Instant,
+}
 
 #[derive(Debug, Clone)]
 pub struct ExportedCharge {
     pub charge: ObservedCharge,
-    key: FindingAcknowledgementKey,
+    /// A charge that a paid row stores has no break. It only shows whether another charge is one too many.
+    key: Option<FindingAcknowledgementKey>,
+}
+
+impl From<ExportLine> for ExportedCharge {
+    fn from(ExportLine { id, money, at }: ExportLine) -> Self {
+        let charge = ObservedCharge {
+            money: ChargeAmounts {
+                amount: money.minor,
+                captured: Some(money.minor),
+                refunded: None,
+                currency: money.currency.code().to_owned(),
+            },
+            created_at: Some(at),
+            ..ObservedCharge::with_id_only(id, ChargeStatusClass::Succeeded)
+        };
+        Self { charge, key: None }
+    }
 }
 
 impl ExportedCharge {
@@ -24,23 +50,16 @@ impl ExportedCharge {
         if open.kind != BreakKind::Orphan {
             return None;
         }
-        let (id, money) = (open.provider_ref.clone()?, open.theirs.as_ref()?);
+        let mut exported = Self::from(ExportLine {
+            id: open.provider_ref.clone()?,
+            money: open.theirs.clone()?,
+            at: open.at.unwrap_or(open.first_seen),
+        });
+        exported.key = Some(open.acknowledgement_key());
+        exported.charge.order.clone_from(&open.order);
         // Without a record, a break names a payment only because its stated `none` may be wrong.
-        let reference = open.record.as_ref().and(open.payment.clone());
-        let charge = ObservedCharge {
-            order: open.order.clone(),
-            reference,
-            money: ChargeAmounts {
-                amount: money.minor,
-                captured: Some(money.minor),
-                refunded: None,
-                currency: money.currency.code().to_owned(),
-            },
-            created_at: Some(open.at.unwrap_or(open.first_seen)),
-            ..ObservedCharge::with_id_only(id, ChargeStatusClass::Succeeded)
-        };
-        let key = open.acknowledgement_key();
-        Some(Self { charge, key })
+        exported.charge.reference = open.record.as_ref().and(open.payment.clone());
+        Some(exported)
     }
 
     /// Returns the findings of one provider's charges, given the rows that match them.
@@ -52,7 +71,7 @@ impl ExportedCharge {
     ) -> Vec<ReconciliationFinding> {
         let comparer = ChargeComparer {
             provider,
-            // The charges that paid rows store cannot be read, so those rows count with their amounts.
+            // A paid row whose charge no report has counts with its amount.
             is_ours: &|_| false,
             now,
             grace: Seconds(0),
@@ -77,9 +96,10 @@ impl ExportedCharge {
                 finding: Some(finding),
                 ..
             } = outcome
+                && let Some(key) = all.get(index).and_then(|exported| exported.key.clone())
             {
                 findings.push(ReconciliationFinding {
-                    settlement_break: all.get(index).map(|exported| exported.key.clone()),
+                    settlement_break: Some(key),
                     ..finding.into_inner()
                 });
             }

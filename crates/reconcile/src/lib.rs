@@ -62,7 +62,7 @@ pub use collector::ChargeCollector;
 pub use connected::{AccountListFailure, AccountPage, AccountSource};
 pub use coverage::merge_touching_windows;
 pub use ended::EndedFinding;
-pub use exported::ExportedCharge;
+pub use exported::{ExportLine, ExportedCharge};
 pub use failed_calls::{
     ChargelessRow, ChargelessStanding, MAX_CHARGELESS_ROWS, ShownAttempts, find_failed_calls,
 };

@@ -22,8 +22,8 @@ mod not_queried;
 mod remarks;
 mod to_refund;
 
-pub(crate) use forming::Homes;
 pub use forming::report_evidence::evidence_from_reports_or_events;
+pub(crate) use forming::{Homes, exported_charges};
 pub use not_queried::describe_incomplete_evidence;
 pub use to_refund::ChargeToRefund;
 

@@ -68,7 +68,9 @@ fn feature_name_for_query(query: &str) -> Option<&'static str> {
         "get_environment" => "the installed environment name",
         "get_rights" => "the check of the role's privileges",
         "get_handed_over" => "escalations",
-        "get_reports" | "get_reported_charges" | "get_breaks" => "settlement reports",
+        "get_reports" | "get_reported_charges" | "get_exported_charges" | "get_breaks" => {
+            "settlement reports"
+        }
         "get_approvals" | "get_record_approvals" => "approval requests",
         "get_requests" => "operators' decisions that wait for your service",
         _ => return None,

@@ -89,6 +89,13 @@ async fn unrecorded_lines_are_findings_until_they_are_refunded_or_acknowledged()
         "{check}"
     );
 
+    let listed = place.run(&["findings"]).output;
+    let states = "Purchases: 1 charged but not recorded, 2 charged twice.";
+    assert!(listed.contains(states), "{listed}");
+    let page = place.run(&["triage", "ord_a"]).output;
+    let advised = |line: &str| line.contains("REFUND") && line.contains("tx_a2");
+    assert!(page.lines().any(advised), "{page}");
+
     place.run(&["findings", "--refunds", "refunds.csv"]);
     let sheet = std::fs::read_to_string(place.path().join("refunds.csv")).unwrap();
     let charges = sheet

@@ -61,13 +61,21 @@ async fn judge(
         }
     }
     let mut findings = Vec::new();
-    for (provider, charges) in by_provider {
+    for (provider, mut charges) in by_provider {
         // A report's order column may hold the order's id or its number.
-        let mut rows = match_by(store, &charges, ChargeLinkColumn::Order).await?;
+        let mut column = ChargeLinkColumn::Order;
+        let mut rows = match_by(store, &charges, column).await?;
         if let Ok(by_number) = match_by(store, &charges, ChargeLinkColumn::OrderCode).await
             && count_matched(&by_number) > count_matched(&rows)
         {
-            rows = by_number;
+            (column, rows) = (ChargeLinkColumn::OrderCode, by_number);
+        }
+        let recorded = store
+            .exported_charges(ids_of_other_charges(&rows, &charges), provider)
+            .await?;
+        if !recorded.is_empty() {
+            charges.extend(recorded.into_iter().map(ExportedCharge::from));
+            rows = match_by(store, &charges, column).await?;
         }
         findings.extend(ExportedCharge::judge(&charges, provider, rows, now));
     }
@@ -91,4 +99,14 @@ async fn match_by(
 fn count_matched(matches: &DatabaseRowMatches) -> usize {
     let charges: BTreeSet<usize> = matches.rows.iter().map(|row| row.charge).collect();
     charges.len()
+}
+
+/// Returns the ids that the rows of these charges' orders store, apart from those of the charges themselves.
+fn ids_of_other_charges(matches: &DatabaseRowMatches, charges: &[ExportedCharge]) -> Vec<String> {
+    let stored = (matches.rows.iter()).filter_map(|found| found.row.provider_ref.as_ref());
+    let mut ids: BTreeSet<_> = stored.collect();
+    for exported in charges {
+        ids.remove(&exported.charge.provider_ref);
+    }
+    ids.into_iter().map(ToString::to_string).collect()
 }

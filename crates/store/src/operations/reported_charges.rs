@@ -1,4 +1,4 @@
-//! Finds the charges of the pool that name a payment.
+//! Finds charges in the loaded reports and the pool, by their own ids or by the payments that they name.
 
 use crate::postgres::PgStore;
 use crate::rows;
@@ -6,6 +6,7 @@ use crate::sql::reading::SqlParameter;
 use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::{PaymentId, ProviderName, ProviderRef};
+use reconcile::ExportLine;
 
 /// The row limit of `get_reported_charges`.
 const MAX_ROWS: usize = 5_000;
@@ -20,8 +21,23 @@ pub struct ReportedCharge {
 }
 
 rows! { ReportedCharge { payment: "payment_id", charge: "provider_ref", is_only_reported } }
+rows! { ExportLine { id: "provider_ref", money: "amount", at } }
 
 impl PgStore {
+    /// Returns those of these charges that still hold their money, as far as the loaded reports show.
+    pub async fn exported_charges(
+        &self,
+        ids: Vec<String>,
+        provider: &ProviderName,
+    ) -> Result<Vec<ExportLine>, StoreError> {
+        let given = [
+            SqlParameter::Texts(ids),
+            SqlParameter::Text(provider.to_string()),
+        ];
+        let read = self.run_interactive_query(NamedQuery::ExportedCharges, &given);
+        Ok(read.await?.0)
+    }
+
     /// Returns the charges that name one of these payments.
     pub async fn reported_charges(
         &self,

@@ -25,15 +25,24 @@ pub struct Charge {
     pub incomplete_amount: Option<IncompleteAmount>,
 }
 
-impl Charge {
-    pub fn looked_up(observed: ObservedCharge, asked_at: Instant) -> Self {
+impl From<ObservedCharge> for Charge {
+    fn from(observed: ObservedCharge) -> Self {
         Self {
             observed,
-            asked_at: Some(asked_at),
+            asked_at: None,
             provider: None,
             warning: None,
             other_payer: false,
             incomplete_amount: None,
+        }
+    }
+}
+
+impl Charge {
+    pub fn looked_up(observed: ObservedCharge, asked_at: Instant) -> Self {
+        Self {
+            asked_at: Some(asked_at),
+            ..observed.into()
         }
     }
 

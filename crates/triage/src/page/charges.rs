@@ -5,7 +5,7 @@ use payments::ids::ProviderRef;
 
 use super::summary::Tone;
 use crate::case::{Charge, Payment, SupportCase};
-use crate::verdict::SupportCaseVerdict;
+use crate::verdict::{SupportCaseVerdict, exported_charges};
 use crate::zone::{ShopTimeZone, shop_local_time};
 
 const NOT_KNOWN: &str = "NOT KNOWN";
@@ -40,13 +40,24 @@ pub struct ChargeRow {
     pub id: String,
 }
 
-/// Returns the case's own charges, and then those that no id ties to anybody.
+/// Returns the case's own charges, which come from an export if the provider has not answered, and then those that no id ties to anybody.
 pub(super) fn charge_rows(
     case: &SupportCase,
     verdict: &SupportCaseVerdict,
 ) -> Option<Vec<ChargeRow>> {
-    let own = case.charges.as_ref()?.iter();
-    let own = own.map(|charge| (charge, status_of_payment(case, verdict, charge)));
+    let exported;
+    let own = if let Some(charges) = &case.charges {
+        charges
+    } else {
+        exported = exported_charges(case);
+        if exported.is_empty() {
+            return None;
+        }
+        &exported
+    };
+    let own = own
+        .iter()
+        .map(|charge| (charge, status_of_payment(case, verdict, charge)));
     let possible = (case.unattributed.iter()).map(|charge| (charge, "unattributed".to_owned()));
     let zone = case.zone.as_ref();
     let row = |(charge, ours): (&Charge, String)| {

@@ -16,7 +16,8 @@ mod settlement;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::case::{
-    IdempotencyKeyRecord, LoggedApiRequest, Payment, RecommendedRecoveryStep, SupportCase, Webhook,
+    Charge, IdempotencyKeyRecord, LoggedApiRequest, Payment, RecommendedRecoveryStep, SupportCase,
+    Webhook,
 };
 pub(super) use charges::{CaseCharge, ChargeSource};
 pub(crate) use homes::Homes;
@@ -56,6 +57,15 @@ pub(crate) struct Purchase<'a> {
     /// What cannot be true together, as clauses.
     contradictions: Vec<String>,
     pub balance: Balance,
+}
+
+/// Returns the charges that a loaded export shows.
+pub(crate) fn exported_charges(case: &SupportCase) -> Vec<Charge> {
+    let (charges, _) = charges::read(case);
+    let exported = (charges.into_iter()).filter(|charge| charge.source == ChargeSource::Export);
+    exported
+        .map(|charge| Charge::from(charge.observed))
+        .collect()
 }
 
 impl<'a> CasePurchases<'a> {
