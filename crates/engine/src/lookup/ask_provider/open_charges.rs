@@ -1,6 +1,6 @@
 //! Reads the open charges that may belong to a payment's order, and those of its own that may be out of date, as they are now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use payments::evidence::{ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
@@ -89,11 +89,17 @@ impl BatchLookup<'_> {
         let mut open = self.known.candidate_charges(&query);
         let has_payer = (charges.iter()).any(|hit| !hit.is_matched_only_by_amount_and_time())
             || (open.iter()).any(|open| open.claim >= CandidateMatchStrength::OfOrder);
+        // In a shop with one price, both lists can have thousands of charges.
+        let ids: HashSet<_> = charges.iter().map(|hit| &hit.provider_ref).collect();
+        let aliases: HashSet<_> = charges.iter().flat_map(|hit| &hit.aliases).collect();
+        let is_found = |charge: &ObservedCharge| {
+            ids.contains(&charge.provider_ref)
+                || aliases.contains(&charge.provider_ref)
+                || charge.aliases.iter().any(|id| ids.contains(id))
+        };
         open.retain(|open| {
             (has_payer || open.claim > CandidateMatchStrength::SamePayerOnly)
-                && !charges
-                    .iter()
-                    .any(|hit| hit.is_same_charge_as(&open.charge))
+                && !is_found(&open.charge)
         });
         open
     }
