@@ -142,6 +142,7 @@ rows! {
     }
 }
 
+/// The ids of some payments as their rows have them, before it is known which of them the provider was sent.
 pub struct SentIds(Vec<IdsSentToProvider>);
 
 impl SentIds {

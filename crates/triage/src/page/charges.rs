@@ -40,7 +40,8 @@ pub struct ChargeRow {
     pub id: String,
 }
 
-/// Returns the case's own charges, which come from an export if the provider has not answered, and then those that no id ties to anybody.
+/// Returns the case's own charges, and then those that no id ties to anybody. Without an adapter, the own charges are those
+/// of a loaded export.
 pub(super) fn charge_rows(
     case: &SupportCase,
     verdict: &SupportCaseVerdict,

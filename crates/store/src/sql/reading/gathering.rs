@@ -47,10 +47,10 @@ pub(crate) struct GatheredRead {
     own: Arc<WaitingRead>,
 }
 
-/// Sends the reads that `reads` begins before it first waits in one message. Such a future is usually a `join`.
+/// Runs several joined reads, and sends the first query of each in one message. Their later queries go alone.
 ///
-/// A call within another belongs to the outer one, also if its result is spawned. That result has to be polled at once,
-/// because the other reads wait for it.
+/// A nested call adds its reads to the outer call's message, also from a spawned task. Await or spawn the returned future
+/// at once, because that message is not sent before it has been polled.
 pub fn in_one_message<F: Future>(reads: F) -> impl Future<Output = F::Output> {
     let gathering = GATHERING.try_get().unwrap_or_default();
     let adding = gathering.adding.subscribe();
