@@ -263,6 +263,10 @@ impl Incident {
             .iter()
             .filter(|open| list.unowned.take_for(open));
         list.possible_repeats = repeated.count();
+        // The payments that do not fit into the lists are taken to be like those that do.
+        if list.possible_repeats > 0 {
+            list.possible_repeats += unlisted.min(list.unowned.count());
+        }
         list.without_risk = open
             .without_risk
             .iter()
@@ -419,5 +423,47 @@ impl Incident {
             line.money.mark_as_lower_bound();
         }
         sums.for_each(|sum| line.money.add(sum));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use payments::ids::{ProviderName, ProviderRef};
+    use payments::samples::{sample_now, stuck_record_detail};
+    use reconcile::shared::Shared;
+
+    #[test]
+    fn a_charge_without_ids_is_not_counted_beside_a_payment_that_the_lists_have_no_room_for() {
+        let stuck = |number: usize| Record {
+            id: RecordId::new("shop", number.to_string()),
+            order: Some(OrderId::new(number.to_string())),
+            ..stuck_record_detail().record
+        };
+        let charge = |number: usize| ReconciliationFinding {
+            kind: FindingKind::NotRecorded,
+            provider: ProviderName::new("lab"),
+            charge: ProviderRef::new(format!("ch_{number}")),
+            database: None,
+            record: None,
+            payment: None,
+            order: None,
+            money: stuck(number).money,
+            at: sample_now(),
+            detail: String::new(),
+            dashboard: None,
+            is_renewal: false,
+            settlement_break: None,
+        };
+        let charges: Vec<_> = (0..40).map(charge).map(Shared::from).collect();
+        let findings = FindingsByPurchase::new(&charges);
+        let listed: Vec<Record> = (0..26).map(stuck).collect();
+        let open = OpenPayments {
+            stuck: listed.iter().collect(),
+            unlisted: 14,
+            ..OpenPayments::default()
+        };
+        let incident = Incident::new(&open, &findings, &findings);
+        assert_eq!(incident.needing_attention(), 40);
     }
 }

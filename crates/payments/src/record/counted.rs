@@ -96,6 +96,10 @@ impl UnownedCharges {
         }
     }
 
+    pub fn count(&self) -> usize {
+        self.0.values().sum()
+    }
+
     /// Takes a charge that may be this open payment's. Both are then counted as one purchase, which is a lower bound.
     pub fn take_for(&mut self, open: &Record) -> bool {
         let count = match &open.money {
