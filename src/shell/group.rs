@@ -30,8 +30,8 @@ use payments::resume::NamedStep;
 /// The run reads each charge again, so a plan may rest on saved evidence or a search.
 const PLAN_STORAGE: LookupStorage = LookupStorage::Memory;
 
-/// The number of payments that are planned between two updates of the progress bar.
-const PLANNING_BATCH_SIZE: usize = 100;
+/// Lookups that are being stored end with their batch, so a stop would wait too long for a larger one.
+const STORED_BATCH_SIZE: usize = 100;
 
 /// The number of payments that are looked up at the provider between two updates of the progress bar when no resume
 /// plan is made. The run stops when a whole batch gets no response.
@@ -278,14 +278,15 @@ impl BulkPaymentTaskRunner {
         planning: &mut PlanningJob<'_>,
         count: usize,
     ) -> ControlFlow<()> {
-        planning.set_batch_size(PLANNING_BATCH_SIZE);
+        let stops_at_once = planning.storage() == LookupStorage::Memory;
+        if !stops_at_once {
+            planning.set_batch_size(STORED_BATCH_SIZE);
+        }
         let mut progress = BulkTaskProgress::with_total(count);
         while !self.stop.is_stop_requested() {
             self.send_to_console(BulkTaskResponse::Batch(progress, Vec::new()))
                 .await;
             let elapsed = clock::stopwatch();
-            // Lookups that are being stored end with their batch.
-            let stops_at_once = planning.storage() == LookupStorage::Memory;
             let watcher = |progress| {
                 if stops_at_once && self.stop.is_stop_requested() {
                     return ControlFlow::Break(());

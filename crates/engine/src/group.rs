@@ -23,7 +23,7 @@ pub use backlog::{BacklogJob, BacklogNotes, Comparison, MAX_ABANDONED_TO_ASK_ABO
 pub(crate) use lookups::LookupJob;
 pub use planning::{BulkProposals, PlanningJob, ProofPause};
 
-/// The number of payments of a bulk plan that are resumed or approved in one batch.
+/// The number of payments of a bulk plan that are resumed in one batch.
 pub const BATCH_SIZE: usize = 100;
 
 /// Returns how the payments of a plan with these steps are looked up when it is approved or run.

@@ -46,9 +46,9 @@ pub use resending::WAIT_FOR_HANDLER;
 pub use retrying::WAIT_FOR_QUEUE;
 pub use trial::MAX_WITHOUT_EFFECT;
 
-/// The size of a plan's first batch, which has the canary. It is small, so that the first payments are finished even if the
-/// provider fails on later ones.
-const FIRST_BATCH_SIZE: usize = 10;
+/// A plan of up to this many payments is one batch. In a larger one, the canary is a batch of its own, which spares the others
+/// a second reading.
+const SMALL_PLAN: usize = 10;
 
 /// The batch size for plan steps that only request approval. Such a batch changes no payment, so no single payment has
 /// to be tried first as a test.
@@ -143,7 +143,7 @@ impl<'a> ApplyPlanJob<'a> {
                 session.set_statement(&step.id, statement);
             }
         }
-        let first: Vec<_> = plan.steps().iter().take(FIRST_BATCH_SIZE).collect();
+        let first: Vec<_> = plan.steps().iter().take(SMALL_PLAN).collect();
         let (visible, applied, earlier, mut first_rows) = in_one_message(join4(
             store.ensure_all_rows_visible(),
             store.applied_plan_step_hashes(plan.steps()),
@@ -276,9 +276,7 @@ impl<'a> ApplyPlanJob<'a> {
         if planned_external_command(&first.promises).is_some() {
             return 1;
         }
-        if self.rest.len() > FIRST_BATCH_SIZE
-            && self.verified.is_empty()
-            && self.has_no_approval(1).await
+        if self.rest.len() > SMALL_PLAN && self.verified.is_empty() && self.has_no_approval(1).await
         {
             return APPROVAL_REQUEST_BATCH_SIZE;
         }
@@ -287,7 +285,9 @@ impl<'a> ApplyPlanJob<'a> {
                 // Each batch and each transaction costs a scan, so the canary is followed by two full transactions.
                 return 1 + 2 * MAX_SHARED_RESUMES;
             }
-            return FIRST_BATCH_SIZE;
+            if self.rest.len() > SMALL_PLAN {
+                return 1;
+            }
         }
         BATCH_SIZE
     }
@@ -387,7 +387,7 @@ impl<'a> ApplyPlanJob<'a> {
             ))
             .await;
         }
-        if answers.len() >= FIRST_BATCH_SIZE && answers.iter().all(is_provider_unreachable) {
+        if answers.len() >= SMALL_PLAN && answers.iter().all(is_provider_unreachable) {
             self.halt(PROVIDER_DOWN_MESSAGE);
         }
         let mut changes = Vec::new();

@@ -10,7 +10,8 @@ use guard::saved_plan::{
 use payments::ids::RecordId;
 use payments::resume::ResumeKind;
 
-use super::{BATCH_SIZE, LookupJob, purpose_of_steps};
+use super::lookups::LOOK_UP_BATCH_SIZE;
+use super::{LookupJob, purpose_of_steps};
 use crate::act::executor::LookupStorage;
 use crate::act::session::{OperatorSession, RecordLookupResult, RecordProcessingError, Reread};
 
@@ -78,7 +79,7 @@ impl<'a> BulkApprovalJob<'a> {
     /// Approves, refuses or withdraws the next batch of approval requests and returns their results. Returns `None` if
     /// no requests were left.
     pub async fn next_batch(&mut self) -> Option<Vec<PlanStepReport>> {
-        let requests = self.rest.chunks(BATCH_SIZE).next()?;
+        let requests = self.rest.chunks(LOOK_UP_BATCH_SIZE).next()?;
         self.rest = self.rest.get(requests.len()..)?;
         let mut slots: Vec<ApprovalRequestWithResult<'a>> = requests
             .iter()
@@ -112,7 +113,11 @@ impl<'a> BulkApprovalJob<'a> {
                 let records = answers.into_iter().map(|answer| Ok(answer?.0));
                 decide_requests(session, ruling, waiting, records.collect()).await;
             };
-            let next = self.rest.chunks(BATCH_SIZE).next().unwrap_or_default();
+            let next = self
+                .rest
+                .chunks(LOOK_UP_BATCH_SIZE)
+                .next()
+                .unwrap_or_default();
             let (ahead, ()) = join(Box::pin(self.look_up(next)), Box::pin(approving)).await;
             self.ahead = Some(ahead);
         } else {

@@ -16,7 +16,7 @@ use crate::lookup::LookupPurpose;
 use crate::lookup::other_purchases;
 
 /// The number of payments that are looked up together, and share the provider's lists.
-const LOOK_UP_BATCH_SIZE: usize = 500;
+pub(super) const LOOK_UP_BATCH_SIZE: usize = 500;
 
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 

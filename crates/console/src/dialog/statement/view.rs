@@ -41,10 +41,7 @@ impl StatementDialog {
             format!("State the charges on {environment}"),
         );
         let message = match &self.stage {
-            Stage::Reading(progress) => Line::plain(format!(
-                "Asking the provider about these payments: {} of {}.",
-                progress.done, progress.all
-            )),
+            Stage::Reading(progress) => Line::plain(format!("Asking the provider: {progress}")),
             Stage::Failed(why) => Line::new(StyleRole::Caution, why),
             Stage::Ready {
                 pool,
