@@ -4,6 +4,7 @@
 //! The evidence is the charges that no paid row records, and the periods that were listed completely. A period remembers
 //! whether this process listed it, so a lookup for a change can ignore the saved ones.
 
+pub(crate) mod busy_times;
 pub mod calibration;
 pub mod databases;
 pub(crate) mod missed_event;
@@ -30,6 +31,7 @@ use reconcile::{
 
 use crate::clock;
 use crate::item_storage::LocalState;
+use busy_times::RecentBusyTimes;
 use databases::SharedDatabases;
 use repeats::RecentPurchases;
 use request_keys::RecentTies;
@@ -112,6 +114,7 @@ pub struct ProviderAccountContext {
     shared: Mutex<SharedState>,
     key_ties: RecentTies,
     purchases: RecentPurchases,
+    pub(crate) busy_times: RecentBusyTimes,
 }
 
 impl ProviderAccountContext {
@@ -169,6 +172,7 @@ impl ProviderAccountContext {
             }),
             key_ties: RecentTies::default(),
             purchases: RecentPurchases::default(),
+            busy_times: RecentBusyTimes::default(),
             scope,
         })
     }

@@ -1,6 +1,7 @@
 //! Evidence: the charges that a provider reported in a lookup, and how complete that report is.
 
 use std::fmt;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +28,7 @@ mod statement;
 mod subject;
 mod unknown_id;
 
+pub use abridged::UnownedReading;
 pub use attribution::LinkedRowIds;
 pub use calibration::LookUpCalibrationResult;
 pub use details::{
@@ -163,6 +165,18 @@ pub struct ChargeAmounts {
 impl ObservedCharge {
     pub fn money(&self) -> Money {
         Money::new(self.money.amount, &self.money.currency)
+    }
+
+    /// Compares without building a [`Money`], because a batch does this for every pair of a payment and a charge.
+    pub fn has_amount(&self, price: &Money) -> bool {
+        let currency = self.money.currency.trim();
+        self.money.amount == price.minor && currency.eq_ignore_ascii_case(price.currency.code())
+    }
+
+    /// Whether the customer has paid, or may yet pay, money that has not gone back.
+    pub fn may_hold_money(&self) -> bool {
+        use ChargeStatusClass::{ChargedBack, Failed, Open, Reversed, Settled};
+        !matches!(self.class, Failed | Open | Reversed | ChargedBack | Settled)
     }
 
     /// Returns true if the given id is the charge's main id or one of its aliases.
@@ -325,6 +339,9 @@ pub struct LookupTraceEntry {
     /// A person's statement about the payment. It is set only on the one entry that exists to record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub statement: Option<Box<CheckedStatement>>,
+    /// The reading that holds the charges which the lookup has left out. It is not stored.
+    #[serde(skip)]
+    pub unowned: Option<Arc<UnownedReading>>,
 }
 
 /// What a lookup made of an HTTP response.

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
 
-use crate::evidence::{Evidence, ObservedCharge};
+use crate::evidence::ObservedCharge;
 use crate::ids::{OrderId, PaymentId, ProviderName, ProviderRef, RecordId};
 use crate::names::PaymentDisplayInfo;
 use crate::query::TimeWindow;
@@ -59,14 +59,14 @@ impl OpenPayment {
 }
 
 impl PoolCharge {
-    /// Returns the charges of a lookup, which has removed the ids that name no row.
-    pub fn of_lookup(lookup: &Evidence) -> impl Iterator<Item = Self> {
-        let own = lookup
-            .charges()
-            .iter()
-            .filter(|charge| !charge.details.is_foreign);
-        own.map(|charge| Self {
-            provider: lookup.provider_of(charge).clone(),
+    /// Takes the charges of a lookup or of its reading, from which the ids that name no row are removed.
+    pub fn of_listed<'c>(
+        provider: &'c ProviderName,
+        charges: &'c [ObservedCharge],
+    ) -> impl Iterator<Item = Self> + 'c {
+        let own = charges.iter().filter(|charge| !charge.details.is_foreign);
+        own.map(move |charge| Self {
+            provider: (charge.details.other_provider.as_ref().unwrap_or(provider)).clone(),
             payment: charge.reference.clone(),
             order: charge.order.clone(),
             charge: charge.clone(),

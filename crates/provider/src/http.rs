@@ -25,7 +25,7 @@ use crate::lookup::ask::{
     ChargeListCursor, ChargePageBatch, Completeness, LookupRequestLog, LookupRunner,
     MAX_CONCURRENT_LOOKUPS, RefundAndDisputeListResult,
 };
-use crate::lookup::reply::{AttemptPeriodListing, LookUpReply};
+use crate::lookup::reply::{AnonymousCharges, AttemptPeriodListing, LookUpReply};
 use crate::request_key_cache::RequestKeyCache;
 use crate::transport::breaker::Outage;
 use crate::transport::credentials::Credentials;
@@ -141,15 +141,17 @@ impl HttpProvider {
         &self,
         queries: &[ProviderLookUpQuery],
         period: AttemptPeriodListing,
-    ) -> Vec<LookUpReply> {
+    ) -> (Vec<LookUpReply>, Vec<AnonymousCharges>) {
         let adapter = self.adapter_with_detected_id_fields();
         let mut runner = self.runner(queries, &adapter);
         runner.attempt_period = period;
         if let [only] = queries {
-            return vec![self.look_up_payment(only, &mut runner).await];
+            let reply = self.look_up_payment(only, &mut runner).await;
+            return (vec![reply], Vec::new());
         }
         Box::pin(runner.prefetch_shared_lists()).await;
-        self.look_up_concurrently(queries, &runner).await
+        let anonymous = Box::pin(runner.set_anonymous_charges_aside()).await;
+        (self.look_up_concurrently(queries, &runner).await, anonymous)
     }
 
     /// Whether one search can ask for several payments, and its charges can be read again and listed by time.

@@ -62,7 +62,7 @@ pub use http::HttpProvider;
 pub use lookup::ask::{
     ChargeListCursor, ChargePageBatch, MAX_REFUND_OR_DISPUTE_LIST_PAGES, RefundAndDisputeListResult,
 };
-pub use lookup::reply::{AttemptPeriodListing, KeyReadPermission, LookUpReply};
+pub use lookup::reply::{AnonymousCharges, AttemptPeriodListing, KeyReadPermission, LookUpReply};
 pub use payments::calibration::probe::InspectedCharge;
 pub use request_key_cache::CreatingRequest;
 pub use sample::{ChargeSample, SAMPLE_REACH};

@@ -120,3 +120,37 @@ async fn the_approver_sees_what_can_still_happen_and_check_names_the_payment_if_
         "{check:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_none_among_many_charges_of_one_price_is_checked_against_all_of_them() {
+    let service = service_without_recoverer().await;
+    let mut pairs = Vec::new();
+    for number in 0..30 {
+        let name = format!("n{number:02}");
+        service.strand(&[&name], SENT).await;
+        let fields = json!({ "created": seconds_ago(2_398 - number), "metadata": {} });
+        (service.stripe()).add(with_fields(intent(&name, 2_500, "succeeded"), &fields));
+        pairs.push(format!("pay_{name},pi_{name}"));
+    }
+    service.strand(&["timeout"], SENT).await;
+    let all = service.json(&["resume", "--all"]);
+    let mut steps = all["steps"].as_array().unwrap().iter();
+    assert!(
+        steps.all(|step| step["needs_statement"] == true && step["proposed_statement"].is_null()),
+        "{all:#}"
+    );
+
+    // No lookup holds the last charge.
+    let lines = format!("{}\npay_timeout,none", pairs[..29].join("\n"));
+    let partial = state(&service, &lines);
+    let mut steps = partial["steps"].as_array().unwrap().iter();
+    let none = steps.find(|step| step["payment"] == "pay_timeout");
+    assert_step(none.unwrap(), "refuse", "The charge pi_n29 fits");
+
+    let plan = state(&service, &format!("{}\n{lines}", pairs[29]));
+    service.approve(&plan);
+    service.apply(&plan);
+    let rows = "SELECT concat_ws(' ', status, stripe_id = replace(id, 'pay', 'pi'), count(*)) FROM payments
+        WHERE id NOT LIKE 'pay_old%' GROUP BY status, stripe_id = replace(id, 'pay', 'pi') ORDER BY 1";
+    assert_eq!(service.texts(rows).await, ["failed 1", "paid t 30"]);
+}

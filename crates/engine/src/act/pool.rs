@@ -1,6 +1,7 @@
 //! Gathers the pool: the open payments, and the charges that no row records from all three of their sources.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use super::session::OperatorSession;
 use crate::account::ProviderAccountContext;
@@ -8,7 +9,7 @@ use crate::clock;
 use crate::lookup::unowned::list_unowned_charges;
 use guard::record_history::RecordWithHistory;
 use monitor::store_error::StoreError;
-use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome};
+use payments::evidence::{AbsenceCertainty, Evidence, LookupOutcome, UnownedReading};
 use payments::ids::RecordId;
 use payments::links::ChargeFieldLinks;
 use payments::names::PaymentDisplayInfo;
@@ -29,6 +30,8 @@ pub(super) struct OpenPayments {
 pub(crate) struct LookedUp {
     payments: Vec<(OpenPayment, ChargesSeen)>,
     charges: Vec<PoolCharge>,
+    /// The readings of the current batch whose charges have been added.
+    readings: Vec<Arc<UnownedReading>>,
 }
 
 impl LookedUp {
@@ -52,12 +55,19 @@ impl LookedUp {
             Some(_) | None => ChargesSeen::NotAll,
         };
         self.payments.push((payment, seen));
-        self.charges
-            .extend(lookup.into_iter().flat_map(PoolCharge::of_lookup));
+        let Some(lookup) = lookup else { return };
+        (self.charges).extend(PoolCharge::of_listed(&lookup.provider, lookup.charges()));
+        for reading in lookup.unowned_readings() {
+            if !(self.readings.iter()).any(|added| Arc::ptr_eq(added, reading)) {
+                (self.charges).extend(PoolCharge::of_listed(&reading.provider, &reading.charges));
+                self.readings.push(Arc::clone(reading));
+            }
+        }
     }
 
-    /// In a shop with one price, every lookup shows the same charges.
+    /// In a shop with one price, every batch shows the same charges.
     pub fn drop_repeats(&mut self) {
+        self.readings.clear();
         self.charges = PoolCharge::without_repeats(std::mem::take(&mut self.charges));
     }
 }
@@ -129,6 +139,7 @@ impl OperatorSession {
         let LookedUp {
             mut payments,
             charges: listed,
+            ..
         } = looked_up;
         let open = self
             .open_payments

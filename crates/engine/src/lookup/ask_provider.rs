@@ -3,8 +3,10 @@
 //! Each step reads for all payments at once, so that a batch takes few requests and round trips. The result is in our own
 //! ids, and records whether every charge of the order would have been seen.
 
+mod anonymous;
 mod attribution;
 mod batch;
+mod busy_shop;
 mod by_report;
 mod by_request_key;
 mod changes;
@@ -14,6 +16,8 @@ mod other_accounts;
 mod own_charges;
 mod periods;
 mod together;
+
+use std::sync::Arc;
 
 use futures_util::future::join;
 use monitor::store_error::StoreError;
@@ -25,6 +29,7 @@ use store::operations::attribution::SentIds;
 use super::LookupPurpose;
 use crate::account::ProviderAccountContext;
 use crate::service_store::ServiceStore;
+use anonymous::SharedReading;
 use batch::BatchLookup;
 use open_charges::{OpenCharges, ReadingsById};
 use own_charges::{OwnCharges, Subject};
@@ -45,6 +50,7 @@ struct OrderCharges<'q> {
     unlinked_declines: Vec<ObservedCharge>,
     /// It is `None` if the order was not searched, because the provider did not respond or the calibration has failed.
     coverage: Option<OrderChargeSearchCoverage>,
+    shared: Option<Arc<SharedReading>>,
 }
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order.
@@ -132,6 +138,7 @@ impl BatchLookup<'_> {
             subject: found.subject,
             evidence: found.evidence,
             unlinked_declines: found.unlinked_declines,
+            shared: found.shared,
             coverage: match found.left_out.or(unread) {
                 Some(why) => Some(OrderChargeSearchCoverage::Incomplete { why }),
                 None => coverage,
@@ -158,6 +165,11 @@ impl BatchLookup<'_> {
         }
         evidence.mark_incomplete_if_stored_id_not_found(subject.own);
         evidence.mark_foreign_charges(&self.account.scope.filter);
+        if let Some(shared) = order.shared {
+            let settle = self.account.provider().key_retention_and_delays().settle;
+            let period = (subject.own.window).map(|window| window.with_provider_margins(settle));
+            evidence.add_unowned_charges(&shared.unowned, subject.own, period);
+        }
         evidence.with_calibration_result(self.calibration.clone())
     }
 }

@@ -15,6 +15,13 @@ impl ObservedCharge {
         })
     }
 
+    /// Marks this charge if the team's filter gives it to another application.
+    pub fn mark_if_foreign(&mut self, filter: &ChargeFilter) {
+        let fields = self.details.fields.take();
+        self.details.is_foreign = self.is_matched_only_by_amount_and_time()
+            && fields.is_some_and(|fields| !self.passes(filter, &fields));
+    }
+
     /// Returns true if either charge has the other's main id among its ids. Two charge attempts that share only a
     /// secondary id, such as that of the provider's order, are different charges.
     pub fn is_same_charge_as(&self, other: &Self) -> bool {
@@ -76,9 +83,7 @@ impl Evidence {
             return;
         };
         for charge in observed {
-            let fields = charge.details.fields.take();
-            charge.details.is_foreign = charge.is_matched_only_by_amount_and_time()
-                && fields.is_some_and(|fields| !charge.passes(filter, &fields));
+            charge.mark_if_foreign(filter);
         }
     }
 
@@ -129,6 +134,9 @@ impl Evidence {
                 charge.details.email = None;
                 charge.details.extras = super::ChargeExtras::default();
             }
+        }
+        for step in &mut kept.steps {
+            step.unowned = None;
         }
         kept.steps.push(LookupTraceEntry {
             asked: LookupSubject::SavedEvidence,

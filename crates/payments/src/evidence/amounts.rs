@@ -85,7 +85,7 @@ impl ObservedCharge {
             .details
             .subtotal
             .and_then(|minor| self.in_own_currency(minor));
-        self.money() == *price || subtotal.as_ref() == Some(price)
+        self.has_amount(price) || subtotal.as_ref() == Some(price)
     }
 
     /// Returns the amount that this charge should take if our payment is for `price`.

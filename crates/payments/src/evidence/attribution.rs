@@ -30,6 +30,14 @@ impl LinkedRowIds {
     }
 }
 
+/// Whose a charge without the payment's ids is, according to our rows.
+#[derive(PartialEq)]
+enum Holder {
+    Order,
+    Another,
+    NotKnown,
+}
+
 impl ProviderLookUpQuery {
     /// Returns a copy of this query that fetches one charge by its id.
     #[must_use]
@@ -66,10 +74,23 @@ impl ObservedCharge {
     /// Returns true if this charge may pay the order in `query`. It judges by our payment rows that store the charge's
     /// id, and by the rows that our ids on the charge refer to.
     pub fn may_belong_to_order(&self, query: &ProviderLookUpQuery, named: &LinkedRowIds) -> bool {
-        let mut charge = self.clone();
-        charge.details.found_by = ChargeMatchBasis::AmountAndTime;
-        !named.excludes(query.tenant.as_ref())
-            && attribute_or_reject_charge(&mut charge, query, named)
+        !named.excludes(query.tenant.as_ref()) && self.holder(query, named) != Holder::Another
+    }
+
+    fn holder(&self, query: &ProviderLookUpQuery, named: &LinkedRowIds) -> Holder {
+        let stored_by = &self.details.stored_by;
+        let is_of_order =
+            named.order == query.order || stored_by.iter().any(|row| row.order == query.order);
+        if query.order.is_some() && is_of_order {
+            return Holder::Order;
+        }
+        // A charge's order cannot rule it out if this payment's own order is not known.
+        let names_another = (named.order.is_some() && query.order.is_some())
+            || (named.payment.is_some() && query.payment.is_some());
+        if names_another || !stored_by.is_empty() {
+            return Holder::Another;
+        }
+        Holder::NotKnown
     }
 
     /// Whether the charge names the purchase of a lookup, which began at `began_at`, only by ids that were given out again.
@@ -231,22 +252,14 @@ fn attribute_or_reject_charge(
     if !hit.is_matched_only_by_amount_and_time() {
         return true;
     }
-    let stored_by = &hit.details.stored_by;
-    let is_stored = !stored_by.is_empty();
-    let is_of_order =
-        named.order == query.order || stored_by.iter().any(|row| row.order == query.order);
-    if query.order.is_some() && is_of_order {
-        hit.order.clone_from(&query.order);
-        hit.details.found_by = ChargeMatchBasis::Id;
-        return true;
+    match hit.holder(query, named) {
+        Holder::Order => {
+            hit.order.clone_from(&query.order);
+            hit.details.found_by = ChargeMatchBasis::Id;
+        }
+        Holder::Another => return false,
+        Holder::NotKnown => mark_charge_unattributed(hit),
     }
-    // A charge's order cannot rule it out if this payment's own order is not known.
-    let names_another = (named.order.is_some() && query.order.is_some())
-        || (named.payment.is_some() && query.payment.is_some());
-    if names_another || is_stored {
-        return false;
-    }
-    mark_charge_unattributed(hit);
     true
 }
 

@@ -35,6 +35,8 @@ impl Evidence {
             charge.details.other_provider = Some(name.clone());
             self.add_charge(charge);
         }
+        let references = other.steps.iter().filter(|step| step.unowned.is_some());
+        self.steps.extend(references.cloned());
         let coverage = other.coverage_beside_another_provider();
         self.note_step(name.as_str(), coverage.describe());
         let own = self.order_charge_search_coverage();

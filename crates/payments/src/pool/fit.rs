@@ -1,7 +1,7 @@
 //! Whether a charge can be a payment's, and how close it lies to it.
 
 use super::{OpenPayment, Pool, PoolCharge};
-use crate::evidence::{ChargeStatusClass, ObservedCharge};
+use crate::evidence::ObservedCharge;
 use crate::query::TimeWindow;
 use crate::time::{self, Instant, Seconds};
 
@@ -36,15 +36,6 @@ impl PoolCharge {
             return None;
         }
         self.made_at()
-    }
-
-    /// Whether the customer has paid, or may yet pay, money that has not gone back.
-    pub(super) fn may_hold_money(&self) -> bool {
-        use ChargeStatusClass::{ChargedBack, Failed, Open, Reversed, Settled};
-        !matches!(
-            self.charge.class,
-            Failed | Open | Reversed | ChargedBack | Settled
-        )
     }
 }
 
@@ -115,13 +106,13 @@ impl Pool {
     }
 
     pub(super) fn fits(&self, pooled: &PoolCharge, payment: &OpenPayment) -> bool {
-        pooled.may_hold_money() && !matches!(self.fit(pooled, payment), Fit::No(_))
+        pooled.charge.may_hold_money() && !matches!(self.fit(pooled, payment), Fit::No(_))
     }
 
     /// Whether a charge may be the payment's after all, with a surcharge, in another currency, or made late.
     pub(super) fn raises_doubt(&self, pooled: &PoolCharge, payment: &OpenPayment) -> bool {
         let is_near = |at| payment.days_around().includes(at);
-        pooled.may_hold_money()
+        pooled.charge.may_hold_money()
             && match self.fit(pooled, payment) {
                 Fit::Named | Fit::Possible => true,
                 Fit::No(Misfit::Amount | Misfit::Time) => pooled.made_at().is_none_or(is_near),

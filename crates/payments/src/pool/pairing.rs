@@ -257,7 +257,7 @@ impl<'a> Pairing<'a> {
                         "Plan the payment again without a statement.",
                     ));
                 }
-                Fit::Possible if pooled.may_hold_money() => {}
+                Fit::Possible if charge.may_hold_money() => {}
                 Fit::Named | Fit::Possible | Fit::No(_) => continue,
             }
             if ignored.iter().any(|id| charge.is_known_by_id(id)) {

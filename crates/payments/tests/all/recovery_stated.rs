@@ -1,11 +1,14 @@
 //! The recovery table with right and wrong statements.
 
+use std::sync::Arc;
+
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, CheckedStatement, Evidence, LookupOutcome,
-    LookupTraceEntry, ObservedCharge, Statement,
+    LookupTraceEntry, ObservedCharge, Statement, UnownedReading,
 };
-use payments::ids::{Holder, PaymentId, ProviderRef};
+use payments::ids::{Holder, Operator, PaymentId, ProviderName, ProviderRef};
 use payments::policy::Policy;
+use payments::query::ProviderLookUpQuery;
 use payments::record::RecordDetail;
 use payments::recovery::{Case, RecoveryStep};
 use payments::resume::{NamedStep, UnchargedStep};
@@ -209,4 +212,71 @@ fn a_none_that_may_be_written_is_stored_with_every_charge() {
         lookup.abridged().charges().len()
     };
     assert_eq!((stored_charges(&[]), stored_charges(&["ch_9"])), (101, 6));
+}
+
+/// Returns a lookup that has found `own`, and is then shown a reading with a sale of its price in every second.
+fn with_reading(own: Vec<ObservedCharge>, edit: impl Fn(&mut ObservedCharge)) -> Evidence {
+    let query =
+        ProviderLookUpQuery::for_idempotency_record(&stuck_record_detail(), Operator::new("kim"));
+    let began = query.window.unwrap().from;
+    let charge = |second: i64| {
+        let mut charge =
+            charge_of_sample_payment(&format!("ch_{second}"), ChargeStatusClass::Succeeded);
+        (charge.reference, charge.order, charge.provider_key) = (None, None, None);
+        charge.created_at = Some(began + chrono::TimeDelta::seconds(second));
+        charge.details.found_by = payments::evidence::ChargeMatchBasis::AmountAndTime;
+        charge.details.customer = Some(format!("cus_{second}"));
+        edit(&mut charge);
+        charge
+    };
+    let reading = Arc::new(UnownedReading {
+        provider: ProviderName::new("lab"),
+        charges: (-100..100).map(charge).collect(),
+    });
+    let mut lookup = if own.is_empty() {
+        empty_lookup(1)
+    } else {
+        sample_lookup_with_charges(1, own)
+    };
+    lookup.add_unowned_charges(&reading, &query, query.window);
+    lookup
+}
+
+fn ids(lookup: &Evidence) -> String {
+    let ids = (lookup.charges().iter()).map(|charge| charge.provider_ref.as_str());
+    ids.collect::<Vec<_>>().join(" ")
+}
+
+fn stops_none_in_the_database(lookup: &Evidence) -> bool {
+    (lookup.steps.iter()).any(|step| step.asked.to_string() == "further charges")
+}
+
+#[test]
+fn a_lookup_holds_a_few_charges_of_its_reading_and_refers_to_the_rest() {
+    let lookup = with_reading(Vec::new(), |_| {});
+    assert_eq!(ids(&lookup), "ch_0 ch_1 ch_2 ch_3 ch_4");
+    assert_eq!(lookup.unowned_readings().next().unwrap().charges.len(), 200);
+    assert!(stops_none_in_the_database(&lookup));
+    assert_eq!(lookup.kept_for_request().unowned_readings().count(), 0);
+}
+
+#[test]
+fn a_second_charge_of_the_same_payer_is_never_left_out() {
+    let mut own = charge_of_sample_payment("ch_own", ChargeStatusClass::Succeeded);
+    own.details.customer = Some("cus_-70".to_owned());
+    let lookup = with_reading(vec![own], |_| {});
+    assert_eq!(ids(&lookup), "ch_own ch_0 ch_1 ch_2 ch_3 ch_4 ch_-70");
+}
+
+#[test]
+fn left_out_charges_that_cannot_be_the_payments_money_stop_no_none() {
+    let edits: [fn(&mut ObservedCharge); 4] = [
+        |charge| charge.class = ChargeStatusClass::Failed,
+        |charge| charge.class = ChargeStatusClass::Open,
+        |charge| charge.details.is_foreign = true,
+        |charge| charge.money.amount += 1,
+    ];
+    let lookups = edits.map(|edit| with_reading(Vec::new(), edit));
+    assert!(!lookups.iter().any(stops_none_in_the_database));
+    assert_eq!(lookups.map(|lookup| lookup.charges().len()), [0, 5, 5, 0]);
 }

@@ -4,6 +4,7 @@
 //! charge, and [`super::conclude`] turns the responses into one outcome.
 
 mod account_list;
+mod anonymous;
 mod candidate;
 mod decline;
 mod follow;
@@ -188,7 +189,7 @@ impl<'a> LookupRunner<'a> {
         {
             return false;
         }
-        if lookup.is_by_time() && self.attempt_period == AttemptPeriodListing::Skip {
+        if !self.attempt_period.allows(lookup, query) {
             return false;
         }
         // A stored id names one object, so the other kinds are not tried once it is found.
@@ -221,8 +222,21 @@ impl<'a> LookupRunner<'a> {
         trace: &mut LookupRequestLog,
     ) -> LookupResponse<'a> {
         let fetched = self.fetch_candidates(lookup, query, trace).await;
-        let (candidates, mut completeness) = fetched.unwrap_or_else(|gap| (Vec::new(), gap));
-        let mut charges = Vec::new();
+        let (candidates, completeness) = fetched.unwrap_or_else(|gap| (Vec::new(), gap));
+        let completing = self.complete_candidates(candidates, lookup, query, trace);
+        let mut response = completing.await;
+        response.completeness = completeness.max(response.completeness);
+        response
+    }
+
+    async fn complete_candidates(
+        &mut self,
+        candidates: impl IntoIterator<Item = ParsedCharge>,
+        lookup: &'a LookupDefinition,
+        query: &ProviderLookUpQuery,
+        trace: &mut LookupRequestLog,
+    ) -> LookupResponse<'a> {
+        let (mut charges, mut completeness) = (Vec::new(), Completeness::Complete);
         for candidate in candidates {
             // A provider may ignore a filter, so each charge is checked again here. Only a list by time is expected
             // to include other payments' charges.
@@ -268,10 +282,12 @@ impl<'a> LookupRunner<'a> {
         if matches!(list.completeness, Completeness::Unsupported(..)) {
             return Err(list.completeness.clone());
         }
-        let candidates = list
-            .charges
-            .iter()
-            .filter(|charge| !lookup.is_by_time() || charge.may_belong_to_payment(query, None));
+        let candidates = list.charges.iter().filter(|charge| {
+            if charge.is_set_aside {
+                return charge.has_any_id_of_payment(query);
+            }
+            !lookup.is_by_time() || charge.may_belong_to_payment(query, None)
+        });
         Ok((candidates.cloned().collect(), list.completeness.clone()))
     }
 

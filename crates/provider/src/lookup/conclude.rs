@@ -55,7 +55,9 @@ pub fn outcome(
         .all(|response| matches!(response.completeness, Completeness::NotAsked(_)))
     {
         return match period {
-            AttemptPeriodListing::List => {
+            AttemptPeriodListing::List
+            | AttemptPeriodListing::Share
+            | AttemptPeriodListing::ShareUnlisted => {
                 unreachable_outcome("the record has no id that this provider can look up")
             }
             AttemptPeriodListing::Skip => LookupOutcome::NotFound {
@@ -189,7 +191,7 @@ fn is_exhaustive(response: &LookupResponse<'_>) -> bool {
 }
 
 /// Returns each charge once, or `None` if two equally reliable responses describe the same charge differently.
-fn merge_charges(
+pub fn merge_charges(
     query: &ProviderLookUpQuery,
     responses: &[LookupResponse<'_>],
 ) -> Option<Vec<ObservedCharge>> {

@@ -9,15 +9,34 @@ use reconcile::OrderSearchResult;
 
 use super::ask::{Completeness, LookupResponse};
 use crate::adapter::template::LookupIdKind;
-use crate::adapter::{Adapter, LookupConsistency, LookupResponseShape};
+use crate::adapter::{
+    Adapter, LookupConsistency, LookupDefinition, LookupResponseShape, LookupSendCondition,
+};
 
 /// Selects whether a lookup lists all charges from the time of the payment's attempts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AttemptPeriodListing {
     List,
+    /// The same, but the charges without our ids are returned once for all payments, as [`AnonymousCharges`].
+    Share,
+    /// Like `Share`, for orders whose charges the caller has listed from beginning to end. Only what such a list lacks is
+    /// asked for, which is unpaid checkouts.
+    ShareUnlisted,
     /// The provider is asked only by id, without listing the period's charges. Such a lookup cannot show that there is
     /// no charge.
     Skip,
+}
+
+impl AttemptPeriodListing {
+    pub(crate) fn allows(self, lookup: &LookupDefinition, query: &ProviderLookUpQuery) -> bool {
+        match self {
+            Self::List | Self::Share => true,
+            // A sibling's checkout may be from another time than this payment's attempts.
+            Self::ShareUnlisted if is_search(lookup) => query.siblings > 0,
+            Self::ShareUnlisted => lookup.usage != LookupSendCondition::ReconciliationToo,
+            Self::Skip => !lookup.is_by_time(),
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -30,6 +49,14 @@ pub struct LookUpReply {
     pub unconfirmed: Vec<ProviderRef>,
     /// The declines of the payment's amount and time that a "not found" leaves out, because they have none of its ids.
     pub unlinked_declines: Vec<ObservedCharge>,
+}
+
+/// The listed charges of one period that carry none of our ids, and are part of no reply.
+#[derive(Debug)]
+pub struct AnonymousCharges {
+    /// The positions of the payments whose lookups would have shown them.
+    pub payments: Vec<usize>,
+    pub charges: Vec<ObservedCharge>,
 }
 
 impl From<Evidence> for LookUpReply {
@@ -54,9 +81,9 @@ pub struct KeyReadPermission {
     pub refusal: Option<String>,
 }
 
-/// Whether the response comes from asking the search index for an id. A list by time asks for no id.
-fn is_search(response: &LookupResponse<'_>) -> bool {
-    response.lookup.consistency == LookupConsistency::Search && !response.lookup.is_by_time()
+/// Whether a lookup asks the search index for an id. A list by time asks for no id.
+fn is_search(lookup: &LookupDefinition) -> bool {
+    lookup.consistency == LookupConsistency::Search && !lookup.is_by_time()
 }
 
 pub(crate) fn has_search_found_paid_charge(
@@ -65,7 +92,7 @@ pub(crate) fn has_search_found_paid_charge(
 ) -> bool {
     responses
         .iter()
-        .filter(|response| is_search(response))
+        .filter(|response| is_search(response.lookup))
         .flat_map(|response| &response.charges)
         .any(|charge| charge.class.has_ever_moved_money() && charge.has_any_id_from_query(query))
 }
@@ -74,7 +101,7 @@ pub(crate) fn found_only_by_search(responses: &[LookupResponse<'_>]) -> Vec<Prov
     let (mut searched, mut confirmed) = (Vec::new(), Vec::new());
     for response in responses {
         let ids = response.charges.iter().map(|charge| &charge.provider_ref);
-        if is_search(response) {
+        if is_search(response.lookup) {
             searched.extend(ids.cloned());
         } else {
             confirmed.extend(ids);

@@ -53,6 +53,8 @@ pub struct ParsedCharge {
     pub location: Option<String>,
     /// Whether the refunded amount depends on the time of the capture, which only the charge's parent has.
     pub needs_capture_time: bool,
+    /// Whether the lookups of a batch have read this listed charge once for all of them.
+    pub is_set_aside: bool,
     pub link_fields: ChargeMetadataFields,
     /// The link fields that only a wrapper has, each with the name of the wrapper's kind.
     pub wrapper_fields: BTreeMap<String, String>,
@@ -138,6 +140,7 @@ pub fn parse_charge(adapter: &Adapter, object: &ProviderObjectKind, json: &Json)
         refs: parse_ids(fields, json),
         own_id: parse_own_id(fields, json).ok().flatten(),
         object: object.name.clone(),
+        is_set_aside: false,
         checkouts: ids_at(&fields.checkout, json).collect(),
         class,
         location: text_at(json, fields.location.as_ref()),

@@ -1,8 +1,7 @@
 //! Selects the open charges that may belong to a payment's order.
 
-use std::cmp::Reverse;
-
 use super::ProviderChargeCache;
+use crate::shared::Shared;
 use crate::tracked::{ChargePresenceAtProvider, PurchaseKey, TrackedCharge};
 use payments::evidence::{ChargeStatusClass, ObservedCharge, OrderTimeSpan};
 use payments::ids::ProviderAccount;
@@ -42,21 +41,19 @@ pub enum CandidateMatchStrength {
 #[derive(Debug, Clone)]
 pub struct CandidateCharge {
     /// The charge as the provider reported it, including any of our ids that it carries.
-    pub charge: ObservedCharge,
+    pub charge: Shared<ObservedCharge>,
     pub read_at: Instant,
     pub claim: CandidateMatchStrength,
 }
 
 impl ProviderChargeCache {
-    /// Returns the cached charges that may belong to a payment's order and that no paid payment row accounts for, the
-    /// most likely first.
-    pub fn candidate_charges(&self, inquiry: &LookedUpPayment<'_>) -> Vec<CandidateCharge> {
+    /// Returns the cached charges that may belong to a payment's order and that no paid payment row accounts for.
+    pub fn candidate_charges<'c>(
+        &'c self,
+        inquiry: LookedUpPayment<'c>,
+    ) -> impl Iterator<Item = CandidateCharge> + 'c {
         let open = self.open.values();
-        let mut candidates: Vec<CandidateCharge> = open
-            .filter_map(|one| inquiry.candidate_from_unrecorded_charge(one))
-            .collect();
-        candidates.sort_by_key(|one| (Reverse(one.claim), one.charge.created_at));
-        candidates
+        open.filter_map(move |one| inquiry.candidate_from_unrecorded_charge(one))
     }
 
     /// Returns the account of each such charge, whichever account the payment is looked up on.
@@ -79,7 +76,7 @@ impl LookedUpPayment<'_> {
         }
         Some(CandidateCharge {
             claim: self.match_strength(open)?,
-            charge: open.charge.to_inner(),
+            charge: open.charge.clone(),
             read_at: open.read_at,
         })
     }
@@ -112,7 +109,7 @@ impl LookedUpPayment<'_> {
         let is_possible = !open.is_filtered
             && charge.class != ChargeStatusClass::Failed
             && made_at >= earliest
-            && self.own.money.as_ref() == Some(&charge.money());
+            && (self.own.money.as_ref()).is_some_and(|price| charge.has_amount(price));
         if !is_possible {
             return None;
         }

@@ -79,7 +79,7 @@ impl Comparer<'_, '_> {
                     continue;
                 }
             };
-            let results = Box::pin(
+            let (results, _) = Box::pin(
                 self.account
                     .provider()
                     .lookup_many(&sent, AttemptPeriodListing::List),

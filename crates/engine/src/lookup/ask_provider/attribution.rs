@@ -1,14 +1,70 @@
 //! Asks the database which payment each charge of a lookup belongs to.
 
-use payments::evidence::{LookupOutcome, ObservedCharge, SerialIds};
+use std::collections::BTreeMap;
+
+use monitor::store_error::StoreError;
+use payments::evidence::{LinkedRowIds, LookupOutcome, ObservedCharge, SerialIds};
+use payments::ids::ProviderRef;
 use payments::links::ChargeLinkColumn;
 
-use super::{BatchLookup, OrderCharges};
+use super::{BatchLookup, OrderCharges, Subject};
+use crate::account::request_keys::KeyTie;
 
 /// The number of provider lookups whose charges are matched to payment rows in one database query.
 const CHARGE_MATCHING_BATCH_SIZE: usize = 500;
 
+/// What our rows say about a charge that several payments may have made.
+pub(super) struct ChargeRows {
+    /// The charge with the rows that store it, and with the payment whose key made it.
+    charge: ObservedCharge,
+    named: LinkedRowIds,
+    tie: Option<KeyTie>,
+}
+
+pub(super) type Owners = BTreeMap<ProviderRef, ChargeRows>;
+
+impl ChargeRows {
+    /// Whether a row or a key may still show whose the charge is.
+    pub fn has_lead(&self) -> bool {
+        self.tie.is_some()
+            || self.charge.provider_key.is_some()
+            || !self.charge.details.stored_by.is_empty()
+            || self.named != LinkedRowIds::default()
+    }
+}
+
 impl BatchLookup<'_> {
+    /// Each charge is given once, with any payment that it may belong to.
+    pub(super) async fn find_owners(
+        &self,
+        listed: Vec<(&Subject<'_>, &ObservedCharge)>,
+    ) -> Result<Owners, StoreError> {
+        let mut charges: Vec<_> = listed.iter().map(|&(_, charge)| charge.clone()).collect();
+        let mut ties = Box::pin(self.find_key_ties(listed)).await;
+        for charge in &mut charges {
+            if let Some(tie) = ties.get(&charge.provider_ref) {
+                charge.reference = self.payment_to_name(tie).cloned();
+            }
+        }
+        let named = (self.store).attribute_charges_to_rows(&mut charges, &self.links);
+        let named = named.await?;
+        let rows = charges.into_iter().zip(named).map(|(charge, named)| {
+            let (id, tie) = (
+                charge.provider_ref.clone(),
+                ties.remove(&charge.provider_ref),
+            );
+            (id, ChargeRows { charge, named, tie })
+        });
+        Ok(rows.collect())
+    }
+
+    pub(super) fn may_be_of_purchase(&self, rows: &ChargeRows, subject: &Subject<'_>) -> bool {
+        let own = subject.own;
+        (rows.tie.as_ref()).is_some_and(|tie| self.is_own(tie, subject))
+            || (own.payment.is_some() && rows.charge.reference == own.payment)
+            || rows.charge.may_belong_to_order(own, &rows.named)
+    }
+
     pub(super) async fn attribute_to_rows<'q>(
         &self,
         mut all: Vec<OrderCharges<'q>>,

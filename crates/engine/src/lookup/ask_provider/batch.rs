@@ -23,6 +23,8 @@ use crate::lookup::LookupPurpose;
 use crate::lookup::listing::Listing;
 use crate::service_store::ServiceStore;
 
+type ReadList = Result<(ProviderChargeCache, Vec<ObservedCharge>), ReconciliationFailure>;
+
 /// One provider lookup of several payments.
 pub(super) struct BatchLookup<'a> {
     pub store: &'a ServiceStore,
@@ -44,7 +46,8 @@ pub(super) struct BatchLookup<'a> {
     /// The reason why the provider's charges could not be listed for some periods.
     pub list_failure: Option<ReconciliationFailure>,
     /// The time from which the hour by which a search may lag is listed. A busy shop cannot list all of it.
-    pub backlog_start: Instant,
+    /// It is `None` until the sales of that hour have been counted.
+    pub backlog_start: Option<Instant>,
 }
 
 impl<'a> BatchLookup<'a> {
@@ -75,7 +78,7 @@ impl<'a> BatchLookup<'a> {
             stored_ids: BTreeSet::new(),
             listed: BTreeMap::new(),
             list_failure: None,
-            backlog_start: Instant::MIN_UTC,
+            backlog_start: None,
         }
     }
 
@@ -93,11 +96,27 @@ impl<'a> BatchLookup<'a> {
         periods: Vec<TimeWindow>,
         found: &[&ObservedCharge],
     ) {
+        let listed = Box::pin(self.read_list(budget, account, periods, found)).await;
+        self.keep_list(listed);
+    }
+
+    /// The first half of [`Self::list_charges_within`], which can run beside other requests.
+    pub async fn read_list(
+        &self,
+        budget: Duration,
+        account: Option<ProviderAccount>,
+        periods: Vec<TimeWindow>,
+        found: &[&ObservedCharge],
+    ) -> ReadList {
         if periods.is_empty() || self.list_failure.is_some() {
-            return;
+            return Ok(Default::default());
         }
         let listing = Listing::new(self.account, &self.state, account);
-        match Box::pin(listing.list_periods(periods, found, &self.stored_ids, budget)).await {
+        Box::pin(listing.list_periods(periods, found, &self.stored_ids, budget)).await
+    }
+
+    pub fn keep_list(&mut self, listed: ReadList) {
+        match listed {
             Ok((evidence, charges)) => {
                 self.learn(&evidence);
                 for charge in charges.into_iter().map(Arc::new) {

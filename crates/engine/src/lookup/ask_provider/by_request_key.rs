@@ -112,7 +112,7 @@ impl BatchLookup<'_> {
         find_ties(self.account, &unlinked, self.purpose.freshness()).await
     }
 
-    fn is_own(&self, tie: &KeyTie, subject: &Subject<'_>) -> bool {
+    pub(super) fn is_own(&self, tie: &KeyTie, subject: &Subject<'_>) -> bool {
         tie.database == self.account.index_of_database(self.store)
             && subject.own.provider_key.as_ref() == Some(&tie.key)
     }

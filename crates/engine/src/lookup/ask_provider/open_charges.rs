@@ -1,12 +1,14 @@
 //! Reads the open charges that may belong to a payment's order, and those of its own that may be out of date, as they are now.
 
-use std::collections::{BTreeMap, HashSet};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use payments::evidence::{ChargeMatchBasis, Evidence, LookupOutcome, ObservedCharge};
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::{ProviderLookUpQuery, TimeWindow};
 use reconcile::{CandidateCharge, CandidateMatchStrength};
 
+use super::attribution::Owners;
 use super::periods::{sales_for, time_of};
 use super::together::{LIST_OF_ORDER, found_only, holds_price};
 use super::{BatchLookup, OwnCharges};
@@ -32,13 +34,14 @@ impl BatchLookup<'_> {
         &mut self,
         all: &[OwnCharges<'_>],
     ) -> (Vec<OpenCharges>, ReadingsById) {
-        let mut open: Vec<OpenCharges> = all.iter().map(|found| self.open_charges(found)).collect();
-        self.drop_charges_of_other_payments(all, &mut open).await;
+        let owners = Box::pin(self.owners_of_doubtful_charges(all)).await;
+        let likeliest = |found| self.likeliest_open_charges(found, &owners);
+        let open: Vec<OpenCharges> = all.iter().map(likeliest).collect();
         let mut wanted = BTreeMap::new();
         for (found, open) in all.iter().zip(&open) {
             let sent = &found.subject.sent;
             let open = open.iter().take(MAX_OPEN_CHARGES_READ);
-            for charge in (found.unconfirmed_charges()).chain(open.map(|open| &open.charge)) {
+            for charge in (found.unconfirmed_charges()).chain(open.map(|open| &*open.charge)) {
                 let key = (sent.account.clone(), charge.provider_ref.clone());
                 wanted.insert(key, (sent, charge));
             }
@@ -86,10 +89,16 @@ impl BatchLookup<'_> {
         }
         let charges = found.evidence.charges();
         let query = self.candidate_query(&found.subject);
-        let mut open = self.known.candidate_charges(&query);
+        let is_in_reading = |open: &CandidateCharge| {
+            let mut shared = found.shared.iter();
+            open.claim < CandidateMatchStrength::OfOrder
+                && shared.any(|shared| shared.ids.contains(&open.charge.provider_ref))
+        };
+        let candidates = self.known.candidate_charges(query);
+        let mut open: OpenCharges = candidates.filter(|open| !is_in_reading(open)).collect();
         let has_payer = (charges.iter()).any(|hit| !hit.is_matched_only_by_amount_and_time())
             || (open.iter()).any(|open| open.claim >= CandidateMatchStrength::OfOrder);
-        // In a shop with one price, both lists can have thousands of charges.
+        // In a shop with one price, a ticket's lookup can have thousands of charges too.
         let ids: HashSet<_> = charges.iter().map(|hit| &hit.provider_ref).collect();
         let aliases: HashSet<_> = charges.iter().flat_map(|hit| &hit.aliases).collect();
         let is_found = |charge: &ObservedCharge| {
@@ -104,50 +113,35 @@ impl BatchLookup<'_> {
         open
     }
 
-    /// Drops the candidate charges that belong to other payment rows, which may have recorded them since they were
-    /// listed. If the database does not answer, all candidates stay.
-    async fn drop_charges_of_other_payments(
-        &self,
-        all: &[OwnCharges<'_>],
-        candidates: &mut [OpenCharges],
-    ) {
-        let unowned = candidates.iter().flatten();
-        let unowned: BTreeMap<ProviderRef, ObservedCharge> = unowned
-            .filter(|open| open.claim < CandidateMatchStrength::OfOrder)
-            .map(|open| (open.charge.provider_ref.clone(), open.charge.clone()))
-            .collect();
-        let (ids, mut charges): (Vec<ProviderRef>, Vec<ObservedCharge>) =
-            unowned.into_iter().unzip();
-        // An outage in a shop with one price leaves more unlinked charges than a lookup reads.
-        let mut listed = Vec::new();
-        for (found, open) in all.iter().zip(&*candidates) {
-            listed.extend(open.iter().map(|open| (&found.subject, &open.charge)));
-        }
-        let ties = Box::pin(self.find_key_ties(listed)).await;
-        for charge in &mut charges {
-            if let Some(tie) = ties.get(&charge.provider_ref) {
-                charge.reference = self.payment_to_name(tie).cloned();
+    /// Other rows may have recorded the candidates since they were listed. If the database does not answer, all of them stay.
+    async fn owners_of_doubtful_charges(&self, all: &[OwnCharges<'_>]) -> Owners {
+        let mut doubtful = HashMap::new();
+        for found in all {
+            for open in self.open_charges(found) {
+                let id = &open.charge.provider_ref;
+                if open.claim < CandidateMatchStrength::OfOrder
+                    && (found.subject.own.needs_request_key || !doubtful.contains_key(id))
+                {
+                    doubtful.insert(id.clone(), (&found.subject, open.charge));
+                }
             }
         }
-        let Ok(named) = self
-            .store
-            .attribute_charges_to_rows(&mut charges, &self.links)
-            .await
-        else {
-            return;
+        let listed = (doubtful.values()).map(|(subject, charge)| (*subject, &**charge));
+        let owners = Box::pin(self.find_owners(listed.collect())).await;
+        owners.unwrap_or_default()
+    }
+
+    /// Returns as many as are read, and one more if there is one. In a shop with one price, thousands fit each payment.
+    fn likeliest_open_charges(&self, found: &OwnCharges<'_>, owners: &Owners) -> OpenCharges {
+        let mut open = self.open_charges(found);
+        open.sort_by_key(|open| (Reverse(open.claim), open.charge.created_at));
+        let may_be_own = |open: &&CandidateCharge| {
+            let owner = owners.get(&open.charge.provider_ref);
+            open.claim >= CandidateMatchStrength::OfOrder
+                || owner.is_none_or(|owner| self.may_be_of_purchase(owner, &found.subject))
         };
-        let owners: BTreeMap<_, _> = ids.iter().zip(charges.iter().zip(&named)).collect();
-        for (found, candidates) in all.iter().zip(candidates) {
-            candidates.retain(|open| {
-                let owner = owners.get(&open.charge.provider_ref);
-                open.claim >= CandidateMatchStrength::OfOrder
-                    || owner.is_none_or(|(charge, named)| {
-                        let own = found.subject.own;
-                        (own.payment.is_some() && charge.reference == own.payment)
-                            || charge.may_belong_to_order(own, named)
-                    })
-            });
-        }
+        let likeliest = open.iter().filter(may_be_own);
+        likeliest.take(MAX_OPEN_CHARGES_READ + 1).cloned().collect()
     }
 
     /// Adds the open charges to a payment's evidence. Returns the reason if one that may be the order's was not read.
@@ -189,7 +183,7 @@ impl BatchLookup<'_> {
                     .update_refetched_charge(&charge, account, self.asked_at);
                 charge
             }
-            Err(_) if candidate.read_at >= self.asked_at => candidate.charge,
+            Err(_) if candidate.read_at >= self.asked_at => candidate.charge.into_inner(),
             Err(_) if candidate.claim == CandidateMatchStrength::SamePayerOnly => return Ok(()),
             Err(why) => {
                 let id = &candidate.charge.provider_ref;

@@ -85,12 +85,15 @@ impl BatchLookup<'_> {
         let newest = beginnings.max();
         let mut listed = answered.clone();
         listed.retain(|found| !self.is_settled_history(found, newest));
-        self.backlog_start = self.start_of_listable_backlog(&listed).await;
-        for found in listed {
+        let requests: Vec<_> = (listed.iter())
+            .map(|found| self.proof_request_after_lookup(found))
+            .collect();
+        self.limit_backlog(&requests).await;
+        for (found, request) in listed.into_iter().zip(&requests) {
             let (periods, charges) = missing
                 .entry(found.subject.sent.account.clone())
                 .or_default();
-            periods.extend(self.unlisted_periods(found));
+            periods.extend(self.unlisted_periods(request));
             charges.extend(found.named_charges());
         }
         for (account, (periods, charges)) in missing {
@@ -126,7 +129,8 @@ impl BatchLookup<'_> {
 
     /// Says why a period that may hold a further charge of the order is still not listed.
     pub(super) fn why_list_is_missing(&self, found: &OwnCharges<'_>) -> Option<String> {
-        if !self.searches_order_of(found) || self.unlisted_periods(found).is_empty() {
+        let request = self.proof_request_after_lookup(found);
+        if !self.searches_order_of(found) || self.unlisted_periods(&request).is_empty() {
             return None;
         }
         match &self.list_failure {
@@ -137,37 +141,34 @@ impl BatchLookup<'_> {
         }
     }
 
-    fn unlisted_periods(&self, found: &OwnCharges<'_>) -> Vec<TimeWindow> {
-        let mut periods = self
-            .known
-            .periods_to_list(&self.proof_request_after_lookup(found));
-        for gap in self.unlisted_backlog(found) {
-            let from = gap.from.max(self.backlog_start);
+    pub(super) fn unlisted_periods(&self, request: &AbsenceProofRequest<'_>) -> Vec<TimeWindow> {
+        let mut periods = self.known.periods_to_list(request);
+        for gap in self.unlisted_backlog(request) {
+            let from = self
+                .backlog_start
+                .map_or(gap.from, |start| start.max(gap.from));
             periods.extend((from < gap.to).then_some(TimeWindow { from, ..gap }));
         }
         periods
     }
 
     /// Returns what has not been listed of the hour by which a search may lag.
-    fn unlisted_backlog(&self, found: &OwnCharges<'_>) -> Vec<TimeWindow> {
-        let request = self.proof_request_after_lookup(found);
+    fn unlisted_backlog(&self, request: &AbsenceProofRequest<'_>) -> Vec<TimeWindow> {
         let backlog = request.period_of_search_backlog();
-        backlog.map_or_default(|backlog| self.known.periods_still_to_list(backlog, &request))
+        backlog.map_or_default(|backlog| self.known.periods_still_to_list(backlog, request))
     }
 
-    /// Returns the time from which the backlog has few enough sales to be listed.
-    async fn start_of_listable_backlog(&self, all: &[&OwnCharges<'_>]) -> Instant {
-        if all
-            .iter()
-            .all(|found| self.unlisted_backlog(found).is_empty())
-        {
-            return Instant::MIN_UTC;
+    /// Sets the time from which the backlog has few enough sales to be listed, if any of it is still to be listed.
+    pub(super) async fn limit_backlog(&mut self, all: &[AbsenceProofRequest<'_>]) {
+        let is_listed = |request| self.unlisted_backlog(request).is_empty();
+        if self.backlog_start.is_none() && !all.iter().all(is_listed) {
+            self.backlog_start = Some(self.start_of_listable_backlog(all).await);
         }
-        // What is listed already counts too. Otherwise each batch of a plan would list as many sales again.
-        let requests = all
-            .iter()
-            .map(|found| self.proof_request_after_lookup(found));
-        let gaps = requests.filter_map(|request| request.period_of_search_backlog());
+    }
+
+    /// What is listed already counts too. Otherwise each batch of a plan would list as many sales again.
+    async fn start_of_listable_backlog(&self, all: &[AbsenceProofRequest<'_>]) -> Instant {
+        let gaps = (all.iter()).filter_map(AbsenceProofRequest::period_of_search_backlog);
         let mut parts = Vec::new();
         for mut gap in merge_touching_windows(gaps).into_iter().rev() {
             while gap.from < gap.to {
@@ -281,7 +282,7 @@ impl BatchLookup<'_> {
             {
                 queries.push(row.provider_query_without_charge_id(&self.links));
             }
-            let replies =
+            let (replies, _) =
                 Box::pin(provider.lookup_many(&queries, AttemptPeriodListing::Skip)).await;
             has_found = replies.iter().any(|reply| is_paid(reply.search));
         }

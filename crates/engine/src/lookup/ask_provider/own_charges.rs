@@ -3,15 +3,19 @@
 //! That hour is listed even where saved evidence covers it. The list also shows checkouts that can still be paid, and the
 //! payer, which is never saved.
 
+use std::sync::Arc;
+
 use payments::evidence::{Evidence, LookupOutcome, ObservedCharge, OrderTimeSpan};
 use payments::ids::ProviderRef;
 use payments::query::ProviderLookUpQuery;
 use payments::time::Instant;
-use provider::{AttemptPeriodListing, LookUpReply};
-use reconcile::{CandidateMatchStrength, LookedUpPayment, OrderSearchResult};
+use provider::{AnonymousCharges, AttemptPeriodListing, LookUpReply};
+use reconcile::{CandidateMatchStrength, ChargeListingOrigin, LookedUpPayment, OrderSearchResult};
 use store::operations::attribution::SentIds;
 
+use super::anonymous::SharedReading;
 use super::{BatchLookup, ProviderRole};
+use crate::lookup::LookupPurpose;
 
 /// A payment that is being looked up.
 #[derive(Clone)]
@@ -34,6 +38,7 @@ pub(super) struct OwnCharges<'q> {
     pub unlinked_declines: Vec<ObservedCharge>,
     /// The reason why a connected account may have a charge that this lookup has not seen.
     pub left_out: Option<String>,
+    pub shared: Option<Arc<SharedReading>>,
 }
 
 impl Subject<'_> {
@@ -55,6 +60,7 @@ impl<'q> OwnCharges<'q> {
             unconfirmed: reply.unconfirmed,
             unlinked_declines: reply.unlinked_declines,
             left_out: None,
+            shared: None,
         }
     }
 
@@ -116,19 +122,47 @@ impl BatchLookup<'_> {
                 listing.push((position, subject));
             }
         }
+        let sharing = if (listing.iter()).all(|(_, subject)| self.may_rely_on_list(subject)) {
+            AttemptPeriodListing::ShareUnlisted
+        } else {
+            AttemptPeriodListing::Share
+        };
         let mut all = Vec::new();
-        for (period, subjects) in [
-            (AttemptPeriodListing::List, listing),
-            (AttemptPeriodListing::Skip, skipping),
-        ] {
-            let sent: Vec<_> = (subjects.iter().map(|(_, subject)| subject.sent.clone())).collect();
-            let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
-            for ((position, subject), reply) in subjects.into_iter().zip(replies) {
-                all.push((position, OwnCharges::new(subject, reply)));
-            }
+        for (period, subjects) in [(sharing, listing), (AttemptPeriodListing::Skip, skipping)] {
+            let (positions, subjects): (Vec<usize>, Vec<_>) = subjects.into_iter().unzip();
+            let found = Box::pin(self.ask_with_shared_lists(subjects, period)).await;
+            all.extend(positions.into_iter().zip(found));
         }
         all.sort_by_key(|(position, _)| *position);
         all.into_iter().map(|(_, found)| found).collect()
+    }
+
+    async fn ask_with_shared_lists<'q>(
+        &self,
+        subjects: Vec<Subject<'q>>,
+        period: AttemptPeriodListing,
+    ) -> Vec<OwnCharges<'q>> {
+        let sent: Vec<_> = (subjects.iter().map(|subject| subject.sent.clone())).collect();
+        let (replies, anonymous) =
+            Box::pin(self.account.provider().lookup_many(&sent, period)).await;
+        let mut all: Vec<_> = (subjects.into_iter().zip(replies))
+            .map(|(subject, reply)| OwnCharges::new(subject, reply))
+            .collect();
+        for AnonymousCharges { payments, charges } in anonymous {
+            let sharing = (all.iter_mut().enumerate())
+                .filter_map(|(position, found)| payments.contains(&position).then_some(found));
+            Box::pin(self.hand_out_anonymous_charges(charges, sharing.collect())).await;
+        }
+        all
+    }
+
+    /// A plan authorises nothing, so it neither searches for the charges of an order whose whole life is listed, nor lists
+    /// them again.
+    fn may_rely_on_list(&self, subject: &Subject<'_>) -> bool {
+        let request = self.proof_request(subject, None, ChargeListingOrigin::Saved);
+        let proof = self.known.prove_all_charges_seen(&request);
+        self.purpose == LookupPurpose::Plan
+            && proof.is_ok_and(|proof| proof.holds_until().is_none())
     }
 
     /// In a busy shop, the list of the time of the attempts takes hundreds of pages. It is skipped there once the
@@ -137,8 +171,8 @@ impl BatchLookup<'_> {
         if !self.state.is_high_volume_shop() {
             return false;
         }
-        let candidates = self.known.candidate_charges(&self.candidate_query(subject));
-        candidates.iter().any(|candidate| {
+        let mut candidates = self.known.candidate_charges(self.candidate_query(subject));
+        candidates.any(|candidate| {
             candidate.claim == CandidateMatchStrength::Named
                 && candidate.charge.class.has_ever_moved_money()
         })

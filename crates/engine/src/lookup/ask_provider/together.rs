@@ -1,7 +1,7 @@
 //! Finds the paid charges of a plan's payments with a few requests for all of them, whether they are one or 10,000.
 //!
-//! It lists the charges since their orders began. Where the shop is too busy for that, it searches for several orders at a
-//! time. A payment whose paid charge is not found in that way is left to [`BatchLookup::ask_about_each`].
+//! It lists the charges since their orders began, or has [`super::busy_shop`] search for them.
+//! A payment whose paid charge is not found in that way is left to [`BatchLookup::ask_about_each`].
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,8 @@ use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, LookUpCalibrationResult, LookupOutcome, ObservedCharge,
 };
 use payments::query::{ProviderLookUpQuery, TimeWindow};
-use payments::time::{Instant, Seconds, age};
-use provider::LookUpReply;
-use reconcile::{
-    CandidateCharge, CandidateMatchStrength, ChargeListingOrigin, OrderSearchResult,
-    merge_touching_windows,
-};
+use payments::time::{Seconds, age};
+use reconcile::{CandidateCharge, CandidateMatchStrength, ChargeListingOrigin};
 
 use super::changes::Changes;
 use super::periods::{WeighedPeriods, sales_for, time_of};
@@ -39,7 +35,7 @@ const SALES_PER_SEARCHED_PAYMENT: u64 = 40;
 const MAX_SAVED_CHARGE_AGE: Seconds = Seconds(300);
 
 /// What has been found for some of the payments, by their positions.
-type Settled<'q> = BTreeMap<usize, OwnCharges<'q>>;
+pub(super) type Settled<'q> = BTreeMap<usize, OwnCharges<'q>>;
 
 impl BatchLookup<'_> {
     pub(super) async fn find_own_charges<'q>(
@@ -61,12 +57,16 @@ impl BatchLookup<'_> {
         {
             return Settled::new();
         }
+        if let Some(busy) = self.recent_busy_times(subjects) {
+            return Box::pin(self.search_busy_times(subjects, busy)).await;
+        }
         let listing = Box::pin(self.weigh_orders(subjects)).await;
         let is_short = |listing: &WeighedPeriods| {
             listing.sales <= most_sales(subjects, SALES_PER_SEARCHED_PAYMENT)
         };
-        if !listing.as_ref().is_some_and(is_short) {
-            let searched = Box::pin(self.search_busy_periods(subjects)).await;
+        if !listing.as_ref().is_some_and(is_short) && self.account.provider().can_share_searches() {
+            let busy = self.count_busy_times(subjects).await;
+            let searched = Box::pin(self.search_busy_times(subjects, busy)).await;
             if !searched.is_empty() {
                 return searched;
             }
@@ -147,8 +147,10 @@ impl BatchLookup<'_> {
         Some(periods)
     }
 
+    /// Two are enough to show that a list does not settle the payment.
     fn candidates(&self, subject: &Subject<'_>) -> Vec<CandidateCharge> {
-        self.known.candidate_charges(&self.candidate_query(subject))
+        let all = self.known.candidate_charges(self.candidate_query(subject));
+        all.take(2).collect()
     }
 
     /// Settles the payments whose orders have been listed whole, and have one paid charge and no other.
@@ -211,65 +213,6 @@ impl BatchLookup<'_> {
         let evidence = self.evidence_without_request(subject.own, found_only(charge));
         Some(OwnCharges::new(subject.clone(), evidence.into()))
     }
-
-    /// Searches for the payments that were attempted while the shop sold more than the list of a lookup can hold.
-    async fn search_busy_periods<'q>(&self, subjects: &[Subject<'q>]) -> Settled<'q> {
-        let provider = self.account.provider();
-        if !provider.can_share_searches() {
-            return Settled::new();
-        }
-        let busy = self.busy_periods(subjects).await;
-        let is_busy = |at: Instant| busy.iter().any(|period| period.includes(at));
-        let mut searched: Vec<_> = subjects.iter().enumerate().collect();
-        searched.retain(|(_, Subject { sent, .. })| {
-            can_be_searched(sent) && sent.window.is_some_and(|window| is_busy(window.from))
-        });
-        let queries: Vec<_> = (searched.iter().map(|(_, subject)| subject.sent.clone())).collect();
-        let replies = Box::pin(provider.search_together(&queries)).await;
-        let mut settled = Settled::new();
-        for ((position, subject), reply) in searched.into_iter().zip(replies) {
-            if let Some(reply) = reply.filter(|reply| shows_own_money(reply, &subject.sent)) {
-                settled.insert(position, OwnCharges::new(subject.clone(), reply));
-            }
-        }
-        Box::pin(self.confirm_unchanged(&mut settled)).await;
-        settled
-    }
-
-    async fn busy_periods(&self, subjects: &[Subject<'_>]) -> Vec<TimeWindow> {
-        let provider = self.account.provider();
-        let settle = provider.key_retention_and_delays().settle;
-        let attempts = subjects.iter().filter_map(|subject| subject.sent.window);
-        let mut periods =
-            merge_touching_windows(attempts.map(|window| window.with_provider_margins(settle)));
-        periods.reverse();
-        let counts = self.store.count_paid_payments(&periods).await;
-        (periods.into_iter().zip(counts.unwrap_or_default()))
-            .filter(|(_, sales)| *sales > provider.most_charges_listed_for_lookup())
-            .map(|(period, _)| period)
-            .collect()
-    }
-
-    /// A search index may lag. But a paid charge that has had no refund or dispute in its life need not be read again.
-    async fn confirm_unchanged(&self, settled: &mut Settled<'_>) {
-        if settled.len() < MIN_PAYMENTS_TO_SHARE
-            || !self.account.provider().lists_every_change_at_once()
-        {
-            return;
-        }
-        let paid = settled.values().filter_map(sole_paid_charge);
-        let oldest = paid.filter_map(|charge| charge.created_at).min();
-        let changes = Changes::since(self.account, oldest, self.asked_at).await;
-        for found in settled.values_mut() {
-            if sole_paid_charge(found)
-                .is_some_and(|charge| charge.created_at.is_some() && !changes.may_include(charge))
-            {
-                found.unconfirmed.clear();
-                let answer = "none is of this charge".to_owned();
-                (found.evidence).note_step("the refunds and disputes since the charge", answer);
-            }
-        }
-    }
 }
 
 pub(super) const LIST_OF_ORDER: &str = "the list of the charges of that time";
@@ -291,42 +234,9 @@ fn can_be_listed(sent: &ProviderLookUpQuery) -> bool {
     sent.account.is_none() && sent.siblings == 0
 }
 
-/// The lists of refunds and disputes are those of the API key's own account. Beside a paid sibling, a search does not show
-/// that this payment has no charge.
-fn can_be_searched(sent: &ProviderLookUpQuery) -> bool {
-    sent.account.is_none() && !sent.has_paid_sibling
-}
-
 /// Whether a charge has succeeded, is for the payment's price, and has no refund.
 pub(super) fn holds_price(charge: &ObservedCharge, query: &ProviderLookUpQuery) -> bool {
     charge.class == ChargeStatusClass::Succeeded
         && charge.money.refunded.unwrap_or_default() == 0
         && (query.money.as_ref()).is_none_or(|price| charge.is_for_price(price))
-}
-
-fn sole_paid_charge<'f>(found: &'f OwnCharges<'_>) -> Option<&'f ObservedCharge> {
-    let [charge] = found.evidence.charges() else {
-        return None;
-    };
-    holds_price(charge, &found.subject.sent).then_some(charge)
-}
-
-/// Whether a complete search has found a charge that took money for this payment, and the charge that its row stores.
-fn shows_own_money(reply: &LookUpReply, sent: &ProviderLookUpQuery) -> bool {
-    let LookupOutcome::Found {
-        observed,
-        unanswered: None,
-        ..
-    } = &reply.evidence.outcome
-    else {
-        return false;
-    };
-    let is_own = |charge: &ObservedCharge| {
-        let names_only_order = charge.reference.is_none() && charge.provider_key.is_none();
-        charge.has_any_id_from_query(sent) || names_only_order
-    };
-    let is_shown = |id| observed.iter().any(|charge| charge.is_known_by_id(id));
-    matches!(reply.search, Some(OrderSearchResult::Paid { .. }))
-        && sent.provider_ref.as_ref().is_none_or(is_shown)
-        && (observed.iter()).any(|charge| charge.class.has_ever_moved_money() && is_own(charge))
 }

@@ -13,7 +13,7 @@ use super::{Completeness, LookupRequestLog, LookupRunner};
 use crate::adapter::limits::MultiIdSearchSyntax;
 use crate::adapter::template::{self, LookupIdKind};
 use crate::adapter::{LookupConsistency, LookupDefinition, LookupResponseShape};
-use crate::lookup::reply::{AttemptPeriodListing, ids_on_all_charges};
+use crate::lookup::reply::ids_on_all_charges;
 use crate::transport::get_only::WhenBusy;
 
 /// The number of lookups or searches that run at the same time.
@@ -80,12 +80,15 @@ impl<'a> LookupRunner<'a> {
                 .periods
                 .covering(query)
                 .is_some_and(|period| period.records > 1);
-            if !is_shared || self.attempt_period == AttemptPeriodListing::Skip {
+            if !is_shared {
                 continue;
             }
             self.account.clone_from(&query.account);
             for lookup in &adapter.look_ups {
-                if lookup.is_by_time() && adapter.should_send(lookup, query.provider_ref.as_ref()) {
+                if lookup.is_by_time()
+                    && self.attempt_period.allows(lookup, query)
+                    && adapter.should_send(lookup, query.provider_ref.as_ref())
+                {
                     // A lookup that cannot be sent is reported when its payment's turn comes.
                     let _ = self
                         .fetch_list_cached(lookup, query, &mut LookupRequestLog::new())
@@ -152,6 +155,7 @@ impl<'a> LookupRunner<'a> {
         let mut searches = Vec::new();
         for lookup in &self.adapter.look_ups {
             if lookup.is_by_our_id()
+                && self.attempt_period.allows(lookup, query)
                 && matches!(lookup.shape, LookupResponseShape::List { .. })
                 && self
                     .adapter

@@ -74,10 +74,10 @@ async fn all_lookups_are_answered_after_the_pause() {
     status.store(200, Ordering::SeqCst);
     tokio::time::sleep(Duration::from_secs(pause)).await;
     let queries = vec![only_ref(); 5];
-    for reply in provider
+    let (replies, _) = provider
         .lookup_many(&queries, AttemptPeriodListing::Skip)
-        .await
-    {
+        .await;
+    for reply in replies {
         assert_eq!(found(&reply.evidence).len(), 1);
     }
     assert_eq!(provider.outage(), None);

@@ -593,7 +593,7 @@ async fn one_list_answers_many_records() {
     ];
     let server = account(theirs, Api::NoSearch).await;
     let records = [record("a"), record("b"), record("c")];
-    let all = open(&server, limits())
+    let (all, _) = open(&server, limits())
         .lookup_many(&records, provider::AttemptPeriodListing::List)
         .await;
     let all: Vec<_> = all.into_iter().map(|reply| reply.evidence).collect();
