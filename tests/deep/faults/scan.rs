@@ -64,6 +64,16 @@ const WAY: &[&str] = &[
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
     (
+        "crates/engine/src/lookup/ask_provider/busy_shop.rs",
+        "join",
+        "a search and a list, whose queries and requests are steps",
+    ),
+    (
+        "crates/provider/src/lookup/ask/anonymous.rs",
+        "completing",
+        "completes listed charges by requests that are steps",
+    ),
+    (
         "crates/engine/src/act/session.rs",
         "asking",
         "a lookup, whose queries and requests are steps",
