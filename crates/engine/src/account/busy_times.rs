@@ -30,7 +30,7 @@ impl BusyTimes {
 pub(crate) struct RecentBusyTimes(Mutex<BTreeMap<usize, BusyTimes>>);
 
 impl RecentBusyTimes {
-    /// The caller gives it back if searching has worked.
+    /// Removes the count. The caller keeps it again only if the search has found charges.
     pub fn take(&self, database: usize, now: Instant) -> Option<BusyTimes> {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let busy = all.remove(&database)?;

@@ -53,7 +53,7 @@ impl ProviderChargeCache {
         inquiry: LookedUpPayment<'c>,
     ) -> impl Iterator<Item = CandidateCharge> + 'c {
         let open = self.open.values();
-        open.filter_map(move |one| inquiry.candidate_from_unrecorded_charge(one))
+        open.filter_map(move |charge| inquiry.candidate_from_unrecorded_charge(charge))
     }
 
     /// Returns the account of each such charge, whichever account the payment is looked up on.

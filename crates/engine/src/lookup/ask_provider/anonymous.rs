@@ -1,4 +1,5 @@
-//! Asks once for a whole batch whose the listed charges without our ids are, and shows each payment those that bear on it.
+//! Finds the owners of the listed charges that carry none of our ids, once for a whole batch. Each payment is then shown
+//! those that may be its own.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -66,7 +67,7 @@ impl BatchLookup<'_> {
 }
 
 impl OwnCharges<'_> {
-    /// The charge then takes the way of one that this payment's own lookup has listed.
+    /// The later steps judge the charge as if this payment's own lookup had listed it.
     fn add_anonymous_charge(&mut self, charge: &ObservedCharge) {
         if !self.evidence.lacks_listed_charge(charge, self.subject.own) {
             return;

@@ -131,7 +131,8 @@ impl BatchLookup<'_> {
         owners.unwrap_or_default()
     }
 
-    /// Returns as many as are read, and one more if there is one. In a shop with one price, thousands fit each payment.
+    /// Returns the candidates that will be read, and one more to show that some were left out. In a shop with one price,
+    /// thousands fit each payment.
     fn likeliest_open_charges(&self, found: &OwnCharges<'_>, owners: &Owners) -> OpenCharges {
         let mut open = self.open_charges(found);
         open.sort_by_key(|open| (Reverse(open.claim), open.charge.created_at));

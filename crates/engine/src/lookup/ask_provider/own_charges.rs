@@ -1,6 +1,6 @@
 //! Asks the provider about each payment by its ids, and for the charges from the time of its attempts.
 //!
-//! That hour is listed even where saved evidence covers it. The list also shows checkouts that can still be paid, and the
+//! That hour is listed even where saved evidence covers it. Its list also shows checkouts that can still be paid, and the
 //! payer, which is never saved.
 
 use std::sync::Arc;
