@@ -164,7 +164,7 @@ fn model() -> Model {
         normals: BTreeMap::new(),
         second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
-        team: console::data::team::TeamSettings::default(),
+        team: controls::team::TeamSettings::default(),
     };
     let mut model = Model::new(setup);
     let seen = SEEN.get().expect("polled before").clone();
@@ -181,7 +181,7 @@ fn model() -> Model {
     );
     update(
         &mut model,
-        Msg::Key(console::keys::key::Chord::from_char('2')),
+        Msg::Key(controls::key::Chord::from_char('2')),
         at,
     );
     model

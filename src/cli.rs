@@ -32,7 +32,7 @@ use crate::shell::signals;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use ::console::data::team::ConsoleUserRole;
+use ::controls::team::ConsoleUserRole;
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 

@@ -19,9 +19,9 @@ use crate::shell::{open, terminal};
 use approver::SimulatedApprover;
 use config::settings;
 use console::data::lesson::PracticeDrillCatalogue;
-use console::data::team::TeamSettings;
 use console::data::{ApproverConsoleAvailability, ConsoleSettings, WriteMode};
 use console::ui::Appearance;
+use controls::team::TeamSettings;
 use demo::incident::Incident;
 use demo::provider::{IdempotencySupport, ProviderFeatures};
 use demo::world::{

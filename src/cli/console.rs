@@ -12,7 +12,7 @@ use crate::shell::recording::{RecordingFile, RecordingStartError};
 use crate::shell::{open, terminal};
 use config::settings::Settings;
 use console::data::WriteMode;
-use console::data::team::ConsoleUserRole;
+use controls::team::ConsoleUserRole;
 use engine::live::ReconciliationRunMode;
 use pgconnect::EnvVarReader;
 

@@ -3,7 +3,6 @@
 
 mod page;
 
-use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -156,11 +155,10 @@ impl ReconciledDatabase {
             return Ok(Vec::new());
         }
         let backlog = self.console.observer.store().read_backlog().await?;
-        let mut seen = HashSet::new();
-        let lists = [backlog.stuck.value(), backlog.unknown.value()];
-        let records = lists.into_iter().flatten().flat_map(|list| &list.records);
-        Ok(records
-            .filter(|record| seen.insert(&record.id))
+        Ok(self
+            .snapshot
+            .stuck_payments_in(&backlog)
+            .into_iter()
             .cloned()
             .collect())
     }
@@ -255,11 +253,11 @@ pub(crate) async fn list_findings(
         let summary = format!(
             "{}: {}",
             file.display(),
-            refund_sheet::refund_count_sentence(&sheet)
+            ::document::refunds::summary(&sheet)
         );
         for line in [summary]
             .into_iter()
-            .chain(refund_file::left_out_lines(&sheet))
+            .chain(::document::refunds::left_out(&sheet))
         {
             if args.json {
                 out.print_error(&line);
@@ -352,7 +350,7 @@ fn findings_json(database: &ReconciledDatabase) -> Value {
     json!({
         "environment": database.console.setup.context.environment.name,
         "live_reconciliation": live.collect::<Value>(),
-        "open_purchases": open_purchases_json(&Incident::of_findings(snapshot)),
+        "open_purchases": open_purchases_json(&Incident::of_snapshot(snapshot).findings_by_state()),
         "settlement_mismatches": database.settlement_mismatches().iter().map(mismatch).collect::<Value>(),
         "settlement_mismatches_truncated": database.are_mismatches_truncated(),
     })

@@ -1,27 +1,23 @@
 //! `unstuck list stuck|unknown`: the console's two lists in full, for scripts. Only `list stuck` in a terminal asks
 //! the provider.
 
-mod stuck_tab;
-
-use std::iter::once;
+mod page;
 
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::connect;
+use crate::cli::{connect, findings};
 use config::settings::Settings;
-use document::Document;
 use engine::service_store::ServiceStore;
 use guard::approval::{ResumeRequestState, WAITING_FOR_SERVICE};
 use guard::record_history::RecordWithHistory;
 use monitor::backlog::{MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, UnresolvedRecordList};
+use monitor::incident::Incident;
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::OrderId;
 use payments::next_step::NextStep;
 use payments::record::Record;
-use payments::resume::ResumeKind;
-use payments::time::{self, Instant};
 use pgconnect::EnvVarReader;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -38,15 +34,6 @@ pub enum BacklogListKind {
     Stuck,
     /// Payments whose outcome is unknown and that no worker is handling
     Unknown,
-}
-
-impl BacklogListKind {
-    fn title(self) -> &'static str {
-        match self {
-            Self::Stuck => "Stuck records",
-            Self::Unknown => "Payments with unknown outcome",
-        }
-    }
 }
 
 struct ListedRecord<'a> {
@@ -70,15 +57,22 @@ pub async fn run(
     variable: EnvVarReader<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    if args.which == BacklogListKind::Stuck && out.is_terminal() && !args.json {
-        return Box::pin(stuck_tab::print(settings, variable, out)).await;
-    }
-    let store = connect::build_store_for_reader(settings)?;
+    let (store, snapshot) =
+        if args.which == BacklogListKind::Stuck && out.is_terminal() && !args.json {
+            out.show_activity("Comparing the provider's charges with your payments");
+            let (store, snapshot) = Box::pin(findings::compare(settings, variable)).await?;
+            (store, Some(snapshot))
+        } else {
+            (connect::build_store_for_reader(settings)?.into(), None)
+        };
     let backlog = store
         .read_backlog()
         .await
         .map_err(Failure::for_undetermined_result)?;
+    let has_records = !matches!(backlog.stuck, DatabaseQueryOutcome::Off { .. });
     let answer = match args.which {
+        // Without idempotency records, the Stuck tab has the open payments that are late and may have taken money.
+        BacklogListKind::Stuck if snapshot.is_some() && !has_records => &backlog.unknown,
         BacklogListKind::Stuck => &backlog.stuck,
         BacklogListKind::Unknown => &backlog.unknown,
     };
@@ -100,17 +94,16 @@ pub async fn run(
     if args.json {
         let rows: Vec<Value> = rows.iter().map(listed_record_json).collect();
         out.print_json(&json!({ "as_of": backlog.at, "rows": rows }));
+    } else if let Some(snapshot) = &snapshot {
+        let incident = Incident::unasked(snapshot, &list.records);
+        out.print(&page::stuck_tab(
+            &rows,
+            &incident.entries,
+            has_records,
+            backlog.at,
+        ));
     } else {
-        out.print_lines(&build_backlog_table_page(args.which, &rows, backlog.at).to_plain_text());
-        if rows
-            .iter()
-            .any(|row| row.next == NextStep::Resume(ResumeKind::Adopt))
-        {
-            out.print_line("");
-            out.print_line(
-                "adopt: mark the payment as paid, using the charge that the provider already has.",
-            );
-        }
+        out.print_lines(&page::unasked(args.which, &rows, backlog.at).to_plain_text());
     }
     fail_if_truncated(list)?;
     store
@@ -201,69 +194,6 @@ fn listed_record_json(row: &ListedRecord<'_>) -> Value {
     })
 }
 
-fn build_backlog_table_page(
-    which: BacklogListKind,
-    rows: &[ListedRecord<'_>],
-    at: Instant,
-) -> Document {
-    const COLUMN_HEADERS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
-    let is_keyless = !rows.is_empty() && rows.iter().all(|row| row.record.id.is_keyless_payment());
-    // Unlike `check`, this list asks no provider, so it also has the unpaid checkouts.
-    let name = if is_keyless {
-        "Late open payments, charged or not,"
-    } else {
-        which.title()
-    };
-    let title = format!("{name} at {}: {}", time::format_time_of_day(at), rows.len());
-    let mut page = Document::new(title);
-    if rows.is_empty() {
-        return page;
-    }
-    let mut table = vec![COLUMN_HEADERS.map(str::to_owned).to_vec()];
-    table.extend(rows.iter().map(|row| {
-        let (record, id) = (row.record, row.record.id.abridged());
-        vec![
-            id.scope.to_string(),
-            id.key.to_string(),
-            time::format_duration(time::age(record.created_at, at)),
-            text_or_dash(record.money.as_ref()),
-            text_or_dash(record.payment.as_ref()),
-            text_or_dash(row.order_code.as_ref().or(record.order.as_ref())),
-            row.next_name().to_owned(),
-        ]
-    }));
-    // Without idempotency records, scope and key only repeat the payment's id.
-    let first = if is_keyless { 2 } else { 0 };
-    for row in &mut table {
-        row.drain(..first);
-    }
-    let mut headers = COLUMN_HEADERS.get(first..).unwrap_or_default().to_vec();
-    add_error_column(&mut headers, &mut table, rows);
-    page.add_table(&headers, table);
-    page
-}
-
 fn error_text(record: &Record) -> Option<&str> {
     Some(record.service_error.as_ref()?.text_for_operator())
-}
-
-/// Adds the service's errors, if it has stored any. The first row of `table` has the headers.
-fn add_error_column(headers: &mut Vec<&str>, table: &mut [Vec<String>], rows: &[ListedRecord<'_>]) {
-    const ERROR_HEADER: &str = "ERROR";
-    if rows.iter().any(|row| row.record.service_error.is_some()) {
-        headers.push(ERROR_HEADER);
-        let errors = rows
-            .iter()
-            .map(|row| text_or_dash(error_text(row.record).as_ref()));
-        for (line, error) in table
-            .iter_mut()
-            .zip(once(ERROR_HEADER.to_owned()).chain(errors))
-        {
-            line.push(error);
-        }
-    }
-}
-
-fn text_or_dash(value: Option<&impl ToString>) -> String {
-    value.map_or_else(|| "-".to_owned(), ToString::to_string)
 }

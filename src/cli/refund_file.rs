@@ -3,10 +3,6 @@
 use std::path::Path;
 
 use super::out::Failure;
-use triage::refunds::{RefundExclusionReason, RefundSheet};
-
-/// The most orders that are listed among those that need no action.
-const MAX_LISTED_ORDERS_NEEDING_NO_ACTION: usize = 10;
 
 /// Refuses a file name that cannot be used. Asking the provider can take minutes, so this comes first.
 pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
@@ -21,32 +17,4 @@ pub(super) fn check_name(file: &Path) -> Result<(), Failure> {
         return Err(Failure::with_not_known_exit_code(why));
     }
     Ok(())
-}
-
-/// Names the orders that are on no line of the sheet, by their reason.
-pub(super) fn left_out_lines(found: &RefundSheet) -> Vec<String> {
-    let mut lines = Vec::new();
-    for (why, words, most) in [
-        (
-            RefundExclusionReason::NotTwice,
-            "charged once or already refunded",
-            MAX_LISTED_ORDERS_NEEDING_NO_ACTION,
-        ),
-        (
-            RefundExclusionReason::InDoubt,
-            "in doubt (check each with unstuck triage ORDER --lookup)",
-            usize::MAX,
-        ),
-    ] {
-        let left = found.excluded_orders(why);
-        if !left.is_empty() {
-            let dots = if left.len() > most { ", …" } else { "" };
-            lines.push(format!(
-                "Left out because {words}: {} ({}{dots})",
-                left.len(),
-                left.get(..most).unwrap_or(left).join(", ")
-            ));
-        }
-    }
-    lines
 }

@@ -191,7 +191,7 @@ impl BulkPaymentTaskRunner {
         {
             return BulkTaskResponse::Ended;
         }
-        planned(session, planning.into_proposals(None).await)
+        planned(session, planning.into_proposals().await)
     }
 
     async fn plan_stated(
@@ -313,7 +313,7 @@ impl BulkPaymentTaskRunner {
         let batch = Box::pin(planning.next_batch()).await.unwrap_or_default();
         self.report_look_ups(BulkTaskProgress::with_total(1), batch)
             .await;
-        let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
+        let (proposal, gaps) = planning.into_proposed_step_for_one_payment().await;
         BulkTaskResponse::Planned(Box::new(draw_plan(session, proposal.as_slice(), gaps)))
     }
 

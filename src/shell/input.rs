@@ -10,9 +10,9 @@ use crossterm::event::{
 use ratatui::layout::Position;
 use tokio::sync::mpsc;
 
-use console::keys::key::{Chord, Key, KeyModifier};
-use console::keys::keymap::Motion;
 use console::msg::Msg;
+use controls::key::{Chord, Key, KeyModifier};
+use controls::keymap::Motion;
 
 /// The meaning of one terminal event.
 #[derive(Debug)]

@@ -12,12 +12,12 @@ use super::poll;
 use super::recording::RecordingFile;
 use super::run::ConsoleEventLoop;
 use super::terminal::{self, Screen};
-use console::data::team::ConsoleUserRole;
 use console::effect::Simulation;
 use console::multi_database::MultiDatabaseConsole;
-use console::ui::theme::ThemeOrigin;
 use console::ui::{Mouse, Theme};
 use console::{ConsoleSettings, Model, Msg};
+use controls::team::ConsoleUserRole;
+use controls::theme::ThemeOrigin;
 use engine::account::ProviderAccountContext;
 use engine::watch::observer::Observer;
 

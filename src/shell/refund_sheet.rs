@@ -76,24 +76,5 @@ pub(crate) fn refund_summary_sentence(
             why.trim_end_matches('.')
         ),
     };
-    format!("{}{more}", refund_count_sentence(found))
-}
-
-pub(crate) fn refund_count_sentence(found: &RefundSheet) -> String {
-    let (count, warnings) = (
-        found.rows().len(),
-        found.excluded_orders(RefundExclusionReason::InDoubt).len(),
-    );
-    let sum = if count == 0 {
-        String::new()
-    } else {
-        format!(", {}", found.total_to_refund())
-    };
-    let plural = if count == 1 { "" } else { "s" };
-    let counts =
-        format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.");
-    match found.sharing_warning() {
-        Some(warning) => format!("{counts} {warning}"),
-        None => counts,
-    }
+    format!("{}{more}", document::refunds::summary(found))
 }

@@ -13,12 +13,12 @@ use super::input::{self, TerminalInput};
 use super::recording::{ConsoleRecording, RecordingEvent};
 use super::signals::{self, TerminationSignals};
 use super::terminal::Screen;
-use console::keys::key::Chord;
-use console::keys::keymap::{self, AppCommand, Command, KeyBindingScope, ReplayCommand};
 use console::msg::Msg;
 use console::ui::Mouse;
 use console::ui::widgets::footer;
 use console::ui::{Appearance, Canvas, Line, StyleRole};
+use controls::key::Chord;
+use controls::keymap::{self, AppCommand, Command, KeyBindingScope, ReplayCommand};
 
 /// The playback speeds.
 const PLAYBACK_SPEEDS: [u32; 5] = [1, 2, 5, 10, 30];

@@ -1,6 +1,8 @@
 //! Writes an incident report as Markdown or JSON. Customers' details are masked in both. Only the
 //! list for a mailing has them.
 
+use std::collections::BTreeMap;
+
 use guard::action::action_label;
 use serde_json::{Value, json};
 
@@ -8,7 +10,7 @@ use super::export::MAILING_LIST_SUFFIX;
 use console::effect::ExportFile;
 use console::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
 use document::Document;
-use monitor::incident::Incident;
+use monitor::incident::{Purchases, Subject};
 use monitor::report::{
     AffectedPayment, AffectedPaymentOutcome, AffectedPurchase, IncidentReport, OperatorActionGroup,
 };
@@ -26,13 +28,13 @@ pub(crate) fn money_json(totals: &Totals) -> Value {
         .collect()
 }
 
-pub(crate) fn open_purchases_json(incident: &Incident) -> Value {
-    let totals = incident.totals().into_iter();
+pub(crate) fn open_purchases_json(states: &BTreeMap<Subject, Purchases>) -> Value {
+    let totals = states.iter();
     totals.map(|(subject, total)| json!({ "state": subject.label(), "count": total.count, "money": money_json(&total.money) })).collect()
 }
 
-fn add_open_purchases(page: &mut Document, incident: &Incident) {
-    let totals = incident.totals().into_iter();
+fn add_open_purchases(page: &mut Document, states: &BTreeMap<Subject, Purchases>) {
+    let totals = states.iter();
     let rows: Vec<_> = totals
         .map(|(subject, total)| {
             vec![
@@ -191,12 +193,8 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
     page.add_labelled_value("Checked", format_timestamp(report.made_at));
     add_open_purchases(&mut page, &report.open_purchases);
     let outcomes = report.totals_by_outcome().into_iter();
-    let outcomes = outcomes.map(|(outcome, share)| {
-        vec![
-            outcome.label(),
-            share.count.to_string(),
-            share.money.to_string(),
-        ]
+    let outcomes = outcomes.map(|(outcome, (count, money))| {
+        vec![outcome.label(), count.to_string(), money.to_string()]
     });
     add_table_section(
         &mut page,
@@ -313,8 +311,8 @@ pub(crate) fn incident_report_markdown(report: &IncidentReport) -> String {
 pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
     let mut masks = SensitiveDataMasker::default();
     let affected = report.incident_period();
-    let outcomes = report.totals_by_outcome().into_iter().map(|(outcome, share)| {
-        json!({ "outcome": outcome.as_str(), "count": share.count, "money": money_json(&share.money) })
+    let outcomes = report.totals_by_outcome().into_iter().map(|(outcome, (count, money))| {
+        json!({ "outcome": outcome.as_str(), "count": count, "money": money_json(&money) })
     });
     let changes: Value = report.changes.iter().map(|change| {
         json!({ "at": change.at, "kind": change.kind, "what": masks.mask_text(&change.what), "who": change.who })

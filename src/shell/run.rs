@@ -13,11 +13,11 @@ use super::input::{self, TerminalInput};
 use super::recording::RecordingWriter;
 use super::signals::{self, TerminationSignals};
 use super::terminal::{ClipboardCopyResult, Screen};
-use console::data::team::ConsoleUserRole;
 use console::effect::Simulation;
 use console::model::QuitState;
 use console::multi_database::MultiDatabaseConsole;
 use console::{Effect, Model, Msg, WriteMode};
+use controls::team::ConsoleUserRole;
 use engine::clock;
 use payments::time::Now;
 

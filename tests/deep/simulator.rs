@@ -4,7 +4,9 @@
 use crate::support::simulator::aftermath::play_aftermaths;
 use crate::support::simulator::judge_shops;
 use crate::support::simulator::losses::lose_each_source;
-use crate::support::simulator::obeying::obey_until_the_incident_ends;
+use crate::support::simulator::obeying::{
+    compare_views_at_every_moment, obey_until_the_incident_ends,
+};
 use crate::support::simulator::shop::{Provider, Shop, Story};
 use crate::support::simulator::twins::play_twins;
 use crate::support::team::setting;
@@ -27,6 +29,17 @@ async fn obeying_the_product_ends_an_incident_at_mollie() {
 #[tokio::test(flavor = "multi_thread")]
 async fn obeying_the_product_ends_an_incident_at_razorpay() {
     obey_until_the_incident_ends(Shop::with_every_story(Provider::Razorpay, 4)).await;
+}
+
+/// `UNSTUCK_SEED` is the first seed, and `UNSTUCK_SEED_COUNT` their number.
+#[tokio::test(flavor = "multi_thread")]
+async fn all_views_agree_at_every_moment_of_an_incident() {
+    let first = setting("UNSTUCK_SEED", 0);
+    let seeds = first..first + setting("UNSTUCK_SEED_COUNT", 2);
+    let providers = [Provider::Stripe, Provider::Mollie, Provider::Razorpay];
+    for (seed, provider) in seeds.zip(providers.into_iter().cycle()) {
+        compare_views_at_every_moment(Shop::with_every_story(provider, seed)).await;
+    }
 }
 
 /// This shop has a hold on a placed order that was made while other payments went wrong.

@@ -241,7 +241,7 @@ async fn on_screen(console: &mut Console, settings: &Settings, place: ConsolePag
         normals: settings.normals.clone(),
         second: ApproverConsoleAvailability::None,
         practice: unstuck::demo::build_drill_catalogue(None),
-        team: console::data::team::TeamSettings::default(),
+        team: controls::team::TeamSettings::default(),
     });
     let mut wished = model.apply_ui_requests(
         console::requests::UiRequests::navigate_to(place),

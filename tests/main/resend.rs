@@ -576,6 +576,77 @@ async fn the_console_ends_every_payment_of_a_shop_that_finishes_by_a_resend() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_payment_is_done_when_the_handler_replaces_its_row_with_a_paid_one() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 3).await;
+    shop.sql(
+        "UPDATE payments SET id = 'draft_' || id WHERE status = 'pending';
+         CREATE FUNCTION drop_draft() RETURNS trigger LANGUAGE plpgsql AS
+           $$ BEGIN DELETE FROM payments WHERE id = 'draft_' || NEW.id; RETURN NEW; END $$;
+         CREATE TRIGGER drop_draft BEFORE INSERT ON payments FOR EACH ROW EXECUTE FUNCTION drop_draft()",
+    )
+    .await;
+
+    let ran = shop.apply(&shop.plan());
+    assert_eq!((ran.code, shop.handler_runs().await), (0, 3), "{ran:?}");
+    assert!(
+        ran.output.contains("replaced its row with pay_a0"),
+        "{ran:?}"
+    );
+    let report = shop.place.run(&["report"]);
+    let summary =
+        "3 purchases needed attention: 3 charged but not recorded, and since marked as paid";
+    assert!(
+        report.code == 0 && report.output.contains(summary),
+        "{report:?}"
+    );
+    let mut console = shop
+        .place
+        .in_terminal(&["--poll", "1"])
+        .size(120, 40)
+        .start();
+    console.wait_for("Done +3 marked as paid");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_stays_open_until_the_declines_of_its_incident_are_marked_as_failed() {
+    let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{FAIL}")).await;
+    let only_paid = shop.json(&["resume", "payment", "pay_paid"]);
+    assert_eq!(shop.apply(only_paid["plan"].as_str().unwrap()).code, 0);
+    let report = shop.json(&["report"]);
+    assert_eq!(report["closed"], false, "{report}");
+    assert_eq!(report["open"][0]["key"], "pay_declined", "{report}");
+
+    assert_eq!(shop.apply(&shop.plan()).code, 0);
+    assert_eq!(shop.json(&["report"])["closed"], true);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_uses_the_lookups_of_the_run_again() {
+    let shop = WebhookShop::open(IDEMPOTENT).await;
+    shop.sell_many("a", 3).await;
+    assert_eq!(shop.apply(&shop.plan()).code, 0);
+    let requests_of_report = |shop: &WebhookShop| {
+        shop.api.take_requests();
+        let report = shop.json(&["report"]);
+        assert_eq!(report["outcomes"][0]["outcome"], "paid", "{report}");
+        shop.api.take_requests().len()
+    };
+    requests_of_report(&shop);
+    let with_fresh_lookups = requests_of_report(&shop);
+
+    let file = shop.place.path().join("unstuck.toml");
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(
+        file,
+        text.replace("[policy]", "[policy]\nevidence_freshness = '1s'"),
+    )
+    .unwrap();
+    engine::clock::sleep_for(std::time::Duration::from_secs(2)).await;
+    assert!(with_fresh_lookups < requests_of_report(&shop));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_failure_is_written_beside_a_resend() {
     let shop = shop_with_a_decline(&format!("{IDEMPOTENT}\n{FAIL}")).await;
     let ran = shop.apply(&shop.plan());

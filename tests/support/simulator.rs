@@ -13,6 +13,7 @@ pub mod staff;
 mod tables;
 mod truth;
 pub mod twins;
+mod views;
 
 use serde_json::Value;
 use tokio::runtime::Handle;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use console::data::team::{LinkTemplate, TeamSettings};
-use console::ui::theme::Theme;
+use controls::team::{LinkTemplate, TeamSettings};
+use controls::theme::Theme;
 use mapping::file::MappingSection;
 use monitor::alarm::AlarmThresholds;
 use payments::policy::Policy;

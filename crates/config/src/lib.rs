@@ -16,7 +16,7 @@ mod team;
 
 use std::path::{Path, PathBuf};
 
-use console::data::team::TeamSettings;
+use controls::team::TeamSettings;
 use mapping::Mapping;
 use mapping::own_rules::RuleSettings;
 use monitor::alarm::AlarmThresholds;
@@ -27,7 +27,7 @@ use pgconnect::SecretCommand;
 use provider::Adapter;
 use tomlfile::Mistake;
 
-use engine::watch::responses::ResponseCountsConfig;
+use ::responses::source::ResponseCountsConfig;
 
 pub use environments::is_valid_environment_name as is_environment_name;
 pub use source::{

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use engine::watch::responses::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
 use payments::setting::Duration;
 use payments::time::Seconds;
 use responses::KeyInUseStatuses;
@@ -11,6 +10,7 @@ use responses::line::{AccessLogField, AccessLogFormat, AccessLogParser, Configur
 use responses::prometheus::{
     self, MetricValueKind, PlainHttpPolicy, PrometheusQuery, PrometheusServerUrl,
 };
+use responses::source::{DEFAULT_TIMEOUT, ResponseCountSource, ResponseCountsConfig};
 use responses::tally::LogOptions;
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -9,11 +9,11 @@ use std::path::PathBuf;
 use secrecy::SecretString;
 
 use crate::{Config, EnvironmentConfig, Pooling, account};
-use console::data::WriteMode;
-use console::data::team::TeamSettings;
-use console::ui::theme::{DEFAULT_THEME, ThemeError, ThemeOrigin};
-use console::ui::{Appearance, Mouse, Theme};
-use engine::watch::responses::ResponseCountsConfig;
+use controls::appearance::{Appearance, Mouse};
+use controls::team::TeamSettings;
+use controls::team::WriteMode;
+use controls::theme::Theme;
+use controls::theme::{DEFAULT_THEME, ThemeError, ThemeOrigin};
 use mapping::own_rules::RuleSettings;
 use mapping::{Mapping, built_in};
 use monitor::alarm::AlarmThresholds;
@@ -23,6 +23,7 @@ use payments::policy::{OperatorContext, Policy};
 use payments::time::Seconds;
 use pgconnect::{ConnectionStringError, EnvVarReader, PgConnectionSettings};
 use provider::Adapter;
+use responses::source::ResponseCountsConfig;
 use safetext::glyphs::Charset;
 
 /// The default variable for the database address.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use console::keys::own::CustomKeyBinding;
+use controls::own_keys::CustomKeyBinding;
 use monitor::snapshot::Signal;
 use schemars::JsonSchema;
 use serde::Deserialize;

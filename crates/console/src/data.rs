@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::keys::keymap::Command;
 use crate::msg::{BulkTaskResponse, PlanDialogResponse, ReportStatus};
 use crate::navigation::TimeDisplayMode;
 use crate::texts::READ_ONLY_NOTICE;
 use crate::ui::Appearance;
+use controls::keymap::Command;
 use guard::action::RequestedAction;
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::PlanId;
@@ -28,24 +28,26 @@ use payments::record::Record;
 use payments::time::{Instant, Now, Seconds};
 use reconcile::LiveReconciliationStatus;
 
+mod abilities;
 mod advice;
-mod checklist;
+pub mod incident;
+mod labels;
 pub mod latest_poll;
 pub mod lesson;
 pub mod lookup;
 pub mod marks;
-pub mod open_payments;
 pub mod proof;
+mod resends;
 pub mod retry_requests;
 pub mod signals;
-pub mod team;
 
+pub use controls::team::WriteMode;
+use controls::team::{self, TeamSettings};
 use latest_poll::{DataFreshness, LatestPoll};
 use lesson::PracticeDrillCatalogue;
 use lookup::RunningProviderLookUp;
 use marks::MarkedRecords;
 use retry_requests::RetryRequests;
-use team::TeamSettings;
 
 /// The maximum number of fully loaded payment records that are cached. Those read longest ago are dropped first.
 pub const MAX_CACHED_RECORDS: usize = 500;
@@ -57,14 +59,6 @@ const CACHE_TTL_AFTER_RECORD_LEAVES_LISTS: Seconds = Seconds(60);
 /// record, `MAX_LOOK_UPS_PER_RECORD`, equals the limit for lookups that the database stores.
 pub const MAX_RECORDS_IN_LOOK_UP_CACHE: usize = 1_000;
 pub const MAX_LOOK_UPS_PER_RECORD: usize = 50;
-
-/// Whether the console may make changes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum WriteMode {
-    /// The console was started with `--act`, so it may make changes.
-    On,
-    Off,
-}
 
 /// Whether an approver's console can be opened beside this one. Only a demo offers one, for
 /// practising alone.

@@ -10,9 +10,9 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{Command, KeyBindingScope};
 use crate::requests::UiRequests;
 use crate::ui::Canvas;
+use controls::keymap::{Command, KeyBindingScope};
 use payments::time::Now;
 
 pub mod acknowledge;

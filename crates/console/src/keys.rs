@@ -1,7 +1,4 @@
-//! Key names, key bindings and text fields.
+//! Turns the terminal's input into keys, and edits text fields.
 
 pub mod field;
 pub mod input;
-pub mod key;
-pub mod keymap;
-pub mod own;

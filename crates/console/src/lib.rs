@@ -9,8 +9,8 @@
 //! The shell passes effects to the engine's worker, and its results come back as messages. With several databases there are
 //! several complete consoles, so a plan that is made in one cannot reach another.
 //!
-//! A key becomes a request in `keys/keymap/table.rs`. A new screen is a file in `screen` and a line in `screen.rs`, and a new
-//! theme is a file in `themes` and a line in `ui/theme.rs`, the only place that names colours.
+//! A key becomes a request in `crates/controls/src/keymap/table.rs`. A new screen is a file in `screen` and a line in `screen.rs`, and a new
+//! theme is a file in `themes` and a line in `crates/controls/src/theme.rs`, the only place that names colours.
 
 mod dashboard;
 pub mod data;

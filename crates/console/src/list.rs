@@ -3,7 +3,7 @@
 //! It tracks the order, the cursor and the number of new rows. The cursor is an id, not a position,
 //! so it stays on the same record when new rows arrive.
 
-use crate::keys::keymap::Motion;
+use controls::keymap::Motion;
 
 /// The state of an on-screen list: the order of its rows, which stays fixed while someone reads it, and a cursor that
 /// points to a row by its id.

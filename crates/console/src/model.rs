@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::data::latest_poll::DataFreshness;
-use crate::data::team::ConsoleUserRole;
 use crate::data::{ConsoleData, ConsoleSettings};
 use crate::dialog::Dialog;
 use crate::dialog::plan::PlanDialog;
@@ -11,13 +10,14 @@ use crate::drill::Drill;
 use crate::effect::DialogRunNumber;
 use crate::keys::field::TextInputField;
 use crate::keys::input::AccidentalKeyFilter;
-use crate::keys::key::Chord;
-use crate::keys::keymap::KeyBindingScope;
 use crate::navigation::{ConsolePage, NavigationHistory, ScreenId};
 use crate::notice::Notice;
 use crate::screen::Screens;
 use crate::update::panels::PanelSchedule;
 use crate::update::pending_tab::PendingTabSwitch;
+use controls::key::Chord;
+use controls::keymap::KeyBindingScope;
+use controls::team::ConsoleUserRole;
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use payments::evidence::Statement;

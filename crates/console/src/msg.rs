@@ -5,9 +5,9 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::effect::{DialogRunNumber, ExportFile, RefundPurpose, SearchSequenceNumber};
-use crate::keys::key::Chord;
-use crate::keys::keymap::Motion;
 use crate::ui::regions::Target;
+use controls::key::Chord;
+use controls::keymap::Motion;
 use guard::log::{LogEntry, Outcome};
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::{ApprovalReview, BulkTaskProgress, DraftPlan, PlanStepReport};

@@ -8,8 +8,6 @@ use ratatui::layout::Position;
 
 use crate::effect::Effect;
 use crate::keys::input::{AccidentalKeyFilter, KeyPressFilterResult};
-use crate::keys::key::Chord;
-use crate::keys::keymap::{self, AppCommand, Command, KeyBindingScope, RowCommand};
 use crate::list::position_after_motion;
 use crate::model::Model;
 use crate::msg::Msg;
@@ -19,6 +17,8 @@ use crate::ui::regions::{Regions, Target};
 use crate::update::panels;
 use crate::update::pending_tab::{self, PendingTabSwitch};
 use crate::update::update;
+use controls::key::Chord;
+use controls::keymap::{self, AppCommand, Command, KeyBindingScope, RowCommand};
 use monitor::snapshot::OperatorAttentionLevel;
 use payments::time::{Instant, Now, Seconds};
 

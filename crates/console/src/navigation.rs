@@ -1,6 +1,6 @@
 //! Navigation: screens, the pages of purchases and their history.
 
-use crate::data::open_payments::OverviewPaymentGroup;
+use crate::data::incident::OverviewPaymentGroup;
 use payments::ids::RecordId;
 
 /// Identifies a screen by the digit key that opens it.

@@ -18,7 +18,7 @@ use super::model::Model;
 use super::msg::{Msg, PanelResponse, ReportDraft, SnapshotPollResult};
 use super::update::update;
 use super::view::draw_frame;
-use crate::keys::key::{Chord, Key};
+use controls::key::{Chord, Key};
 use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use payments::time::Now;

@@ -7,13 +7,13 @@ use std::fmt::Debug;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::keys::keymap::RowCommand;
 use crate::list::{Cursor, KeepRowsInPlace};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::UiRequests;
 use crate::sheet::ExportSheet;
 use crate::ui::Canvas;
 use crate::ui::widgets::tabs::TabSign;
+use controls::keymap::RowCommand;
 use guard::acknowledgement::FindingToAcknowledge;
 use payments::ids::RecordId;
 use payments::time::Now;

@@ -7,11 +7,14 @@
 
 mod markdown;
 pub mod next;
+pub mod others;
 pub mod plan;
 pub mod purchase;
 pub mod record;
+pub mod refunds;
 pub mod request;
 mod rows;
+pub mod settlement;
 mod terminal;
 mod text;
 
@@ -70,9 +73,9 @@ pub struct Count {
 }
 
 #[derive(Debug, Clone)]
-struct Table {
-    heads: Vec<&'static str>,
-    rows: Vec<Vec<Text>>,
+pub struct Table {
+    pub heads: Vec<&'static str>,
+    pub rows: Vec<Vec<Text>>,
 }
 
 impl Table {
@@ -214,6 +217,14 @@ impl Document {
     /// Adds rows whose columns must stay aligned. Only Markdown has them, because text may be read at any width.
     pub fn add_preformatted_rows(&mut self, rows: Vec<String>) {
         self.push(Block::Drawing(rows));
+    }
+
+    /// Adds a table of purchases, unless it is empty. The console draws the same table with a cursor.
+    pub fn add_purchases(&mut self, table: Table) {
+        if !table.rows.is_empty() {
+            let essential = table.heads.len();
+            self.push(Block::Columns { table, essential });
+        }
     }
 
     pub fn append(&mut self, more: &Self) {

@@ -6,8 +6,8 @@ mod timeline;
 
 use crate::{Document, INDENT, Text, Tone};
 use guard::approval::ResumeRequest;
-use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
+use payments::balance::PaymentState;
 use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::{Record, RecordStatus, RecoveryPoint};

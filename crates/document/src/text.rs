@@ -88,7 +88,7 @@ impl Text {
         spans.map(|span| safe_truncated_text(&span.text)).collect()
     }
 
-    pub(crate) fn width(&self) -> usize {
+    pub fn width(&self) -> usize {
         self.plain().width()
     }
 

@@ -149,6 +149,7 @@ impl ProviderAccountContext {
             mode: setup.provider.mode_of_key(),
             accounts: setup.provider.account_source(),
             audited_to: None,
+            escalate_after: setup.provider.key_retention_and_delays().escalate_after,
         };
         Arc::new(Self {
             storage: match &setup.persistence {

@@ -8,9 +8,9 @@ mod applying;
 mod approving;
 mod backlog;
 mod canary;
-mod left_out;
 mod lookups;
 mod planning;
+mod rest;
 
 use crate::lookup::LookupPurpose;
 use payments::resume::ResumeKind;

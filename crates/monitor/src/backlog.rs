@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use payments::answer::DatabaseQueryOutcome;
 use payments::ids::{Holder, RecordId};
-use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 use payments::record::Record;
 use payments::time::{Instant, Seconds};
@@ -30,6 +29,14 @@ pub struct UnresolvedPaymentBacklog {
     pub recently_logged: BTreeSet<RecordId>,
     /// The time at which the lists were read, by the database's clock.
     pub at: Instant,
+}
+
+impl UnresolvedPaymentBacklog {
+    /// Returns the stuck records and then the open payments. An operation may be in both lists.
+    pub fn records(&self) -> impl Iterator<Item = &Record> {
+        let lists = self.stuck.value().into_iter().chain(self.unknown.value());
+        lists.flat_map(|list| &list.records)
+    }
 }
 
 /// A list of unresolved records, which may have been cut off at the row limit.
@@ -81,22 +88,6 @@ pub fn has_unknown_outcome(record: &Record, stuck_after: Seconds, now: Instant) 
             stuck_after.after(last_active.max(record.created_at)) < now
         }
     }
-}
-
-/// Returns the unpaid rows that a step can end, unless the shop leaves such rows open anyway. Only the rows of the
-/// incident are looked up. So if the oldest row has no step, the shop left rows open before the incident too.
-pub fn left_open_by_incident<'r>(
-    unpaid: &[&'r Record],
-    step_of: impl Fn(&Record) -> Option<NextStep>,
-) -> Vec<&'r Record> {
-    let can_be_ended = |record: &&Record| {
-        step_of(record).is_some_and(|step| step.fits_bulk_plan() || step == NextStep::State)
-    };
-    let oldest = unpaid.iter().min_by_key(|record| record.created_at);
-    if !oldest.is_some_and(can_be_ended) {
-        return Vec::new();
-    }
-    unpaid.iter().copied().filter(can_be_ended).collect()
 }
 
 /// Returns those of `records` that were made in the period of the `stuck` ones.

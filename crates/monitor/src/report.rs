@@ -1,14 +1,15 @@
 //! The facts of an incident report: which payments were affected, how each ended, and who did what.
 
 mod closing;
+mod fates;
 mod incident;
-mod purchases;
 mod seen_causes;
 mod summary;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::log::LogEntry;
+use guard::standing::Standing;
 use payments::balance::{Balance, State};
 use payments::finding::FindingKind;
 use payments::ids::{ProviderRef, RecordId};
@@ -17,19 +18,19 @@ use payments::names::PaymentDisplayInfo;
 use payments::query::TimeWindow;
 use payments::record::{Record, RecordStatus};
 use payments::resume::ResumeKind;
+use payments::terms::OrderPaymentModel;
 use payments::time::{Instant, Seconds};
 use reconcile::ReconciliationFinding;
 
 use crate::alarm::{Alarm, RecoveringRate};
 use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
-use crate::incident::Incident;
-use crate::lookup_summary::PaymentTally;
+use crate::incident::{Purchases, Risk, Subject};
 use crate::snapshot::{ChangeEvent, Snapshot};
-use guard::payment_state::PaymentState;
+use payments::balance::PaymentState;
 
 pub use closing::GivenPeriod;
+pub use fates::AffectedPurchase;
 pub use incident::widen_period_by_margin;
-pub use purchases::{AffectedPurchase, PurchaseId};
 pub use seen_causes::SeenCauses;
 pub use summary::IncidentSummary;
 
@@ -79,15 +80,7 @@ impl AffectedPaymentOutcome {
 
     /// Returns true if the payment is unfinished and took no money, which also happens on days without an incident.
     pub(crate) fn is_open_and_uncharged(self) -> bool {
-        matches!(
-            self,
-            Self::Open(
-                PaymentState::Declined
-                    | PaymentState::InCheckout
-                    | PaymentState::Abandoned
-                    | PaymentState::NoCharge
-            )
-        )
+        matches!(self, Self::Open(state) if state.is_unpaid())
     }
 
     /// Words the balance of a payment, which is `None` if the payment could not be looked up.
@@ -162,7 +155,8 @@ pub enum ListedAs {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AffectedPayment {
     pub record: Record,
-    pub purchase: PurchaseId,
+    /// It is `None` if the payment could not be looked up.
+    pub standing: Option<Standing>,
     pub names: PaymentDisplayInfo,
     pub outcome: AffectedPaymentOutcome,
     /// The state of the payment's purchase.
@@ -173,8 +167,9 @@ pub struct AffectedPayment {
     pub resumed_with: Option<ResumeKind>,
     /// What the provider keeps for the payment's purchase.
     pub kept: Totals,
-    /// Whether live reconciliation has found no money for the payment, so that it raises no alarm.
-    pub is_set_aside: bool,
+    pub risk: Risk,
+    /// Whether it has a step that the team has set up, so that even an unpaid checkout keeps the incident open.
+    pub is_to_be_ended: bool,
     /// Whether a person has acknowledged every finding about the payment's purchase.
     pub is_acknowledged: bool,
     pub listed_as: ListedAs,
@@ -184,19 +179,21 @@ impl AffectedPayment {
     /// A refunded payment without a record has a finding, but it blocks nobody and puts no money at risk.
     fn may_be_stuck(&self) -> bool {
         let is_refunded = self.outcome == AffectedPaymentOutcome::Open(PaymentState::Refunded);
-        !(self.is_set_aside || (is_refunded && self.record.id.is_keyless_payment()))
+        self.risk == Risk::AtRisk && !(is_refunded && self.record.id.is_keyless_payment())
     }
 
-    /// Whether the incident cannot end because of this payment. An unfinished payment raises an alarm in `check`
-    /// until live reconciliation sets it aside, so it counts here for as long. Otherwise only a lookup that shows
-    /// wrong money counts, which may be newer than the comparison.
+    /// Whether the incident cannot end because of this payment. An unfinished payment counts for as long as it raises
+    /// an alarm in `check`, or can be ended. Otherwise only a lookup that shows wrong money counts, which may be newer
+    /// than the comparison.
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
-            self.listed_as == ListedAs::LookAlike
-                || (self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged)
-        } else {
-            !(self.is_set_aside && (self.is_acknowledged || self.outcome.is_open_and_uncharged()))
+            return self.listed_as == ListedAs::LookAlike
+                || (self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged);
         }
+        if self.risk == Risk::AtRisk {
+            return true;
+        }
+        !self.is_acknowledged && (self.is_to_be_ended || !self.outcome.is_open_and_uncharged())
     }
 }
 
@@ -259,7 +256,8 @@ pub struct IncidentReport {
     /// A line for each payment that was finished on a person's statement.
     pub statements: Vec<String>,
     /// The purchases that have an open finding, whatever their time.
-    pub open_purchases: Incident,
+    pub open_purchases: BTreeMap<Subject, Purchases>,
+    pub order_model: OrderPaymentModel,
     /// The alarms that are still on, and that no payment of the report stands for.
     pub alarms: Vec<Alarm>,
     /// The rates among the alarms that are only falling back after the incident. They do not keep it open.
@@ -289,7 +287,8 @@ impl IncidentReport {
             acknowledged: Vec::new(),
             limits: Vec::new(),
             statements: Vec::new(),
-            open_purchases: Incident::default(),
+            open_purchases: BTreeMap::new(),
+            order_model: OrderPaymentModel::default(),
             alarms: Vec::new(),
             recovering: Vec::new(),
             ended_alarms: Vec::new(),
@@ -399,13 +398,13 @@ impl IncidentReport {
         ));
     }
 
-    pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, PaymentTally> {
-        let mut shares: BTreeMap<AffectedPaymentOutcome, PaymentTally> = BTreeMap::new();
+    /// Returns the number of payments with each outcome, and their money.
+    pub fn totals_by_outcome(&self) -> BTreeMap<AffectedPaymentOutcome, (usize, Totals)> {
+        let mut shares: BTreeMap<_, (usize, Totals)> = BTreeMap::new();
         for payment in &self.payments {
-            shares
-                .entry(payment.outcome)
-                .or_default()
-                .add(&payment.record);
+            let (count, money) = shares.entry(payment.outcome).or_default();
+            *count += 1;
+            money.add_if_known(payment.record.money.as_ref());
         }
         shares
     }

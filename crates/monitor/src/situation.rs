@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::alarm::{self, AlarmAssessment, AlarmThresholds};
 use crate::cause::{self, RecordsWithSameCause};
-use crate::incident::{FindingsByPurchase, Incident, NextSteps, OpenPayments};
+use crate::incident::FindingsByPurchase;
 use crate::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::record::Record;
@@ -92,22 +92,6 @@ impl SnapshotWithAlarms {
     pub fn findings(&self) -> &FindingsByPurchase {
         self.findings
             .get_or_init(|| FindingsByPurchase::open_in(self.snapshot()))
-    }
-
-    pub fn incident(&self, stuck_after: Seconds, steps: &impl NextSteps) -> Incident {
-        let stuck = self.unresolved_records(stuck_after);
-        let counted = self
-            .snapshot
-            .at_risk
-            .as_ref()
-            .and_then(|all| usize::try_from(all.count?.lower_bound()).ok());
-        let open = OpenPayments {
-            unlisted: counted.unwrap_or(0).saturating_sub(stuck.len()),
-            stuck,
-            order_model: self.snapshot.order_model,
-            without_risk: self.listed_payments_not_at_risk(),
-        };
-        Incident::new(&open, self.findings(), steps)
     }
 
     fn find_stuck_or_unknown_record(&self, id: &RecordId) -> Option<&Record> {

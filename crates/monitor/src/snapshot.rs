@@ -303,7 +303,7 @@ pub struct Snapshot {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exported: Vec<Shared<ReconciliationFinding>>,
     /// The results of the provider lookups that the console makes in the background, or `None` if it makes none.
-    pub survey: Option<Arc<crate::lookup_summary::BackgroundProviderLookups>>,
+    pub survey: Option<Arc<crate::survey::Survey>>,
     pub details: Arc<ConsoleOnlySnapshotData>,
     pub stuck: Arc<DatabaseQueryOutcome<Vec<Record>>>,
     /// The oldest unresolved payments.

@@ -14,6 +14,7 @@ mod limits;
 mod look_alike;
 mod method;
 mod open_ends;
+mod open_payment;
 mod operation;
 mod other_records;
 mod owner;
@@ -41,6 +42,7 @@ pub use limits::{
 pub use look_alike::{LOOK_ALIKE_WITHIN, PAYER_HISTORY, look_alikes};
 pub use method::is_offline_payment_method;
 pub use open_ends::OpenEnd;
+pub use open_payment::PaymentState;
 pub use owner::{Owner, Tie};
 pub use purchase::{
     Basis, Coverage, Doubt, DoubtKind, PaymentsPerOrder, Purchase, RecordState, Row, RowReading,

@@ -14,7 +14,7 @@ use crate::record::{Record, RecordDetail, RecordStatus};
 use crate::recovery::{Decision, RecoveryStep, TableRow};
 use crate::refusal::StepRefusal;
 use crate::resume::{Correction, ResumeKind, UnchargedStep};
-use crate::terms::PaymentRowInsertTiming;
+use crate::terms::{PaymentRowInsertTiming, UnattendedSteps};
 
 pub use in_plan::StepInPlan;
 
@@ -197,6 +197,18 @@ impl NextStep {
     /// Whether a correction in the same plan could hold this step up. A reversal waits for an approver anyway.
     pub fn goes_before_corrections(self) -> bool {
         matches!(self, Self::Resume(ResumeKind::Adopt | ResumeKind::Fail))
+    }
+}
+
+impl UnattendedSteps {
+    /// Returns what has to be set up before anybody carries this step out. A statement ends as paid or as not charged.
+    pub fn setup_for_step(&self, step: NextStep) -> Option<&'static str> {
+        if step == NextStep::State {
+            return self
+                .setup_for(ResumeKind::Adopt)
+                .or(self.setup_for(ResumeKind::NotCharged));
+        }
+        self.setup_for(step.resume_kind()?)
     }
 }
 

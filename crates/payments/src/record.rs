@@ -22,7 +22,6 @@ use super::policy::{OperatorContext, Policy, ProviderGuarantees};
 use super::terms::{MappingTerms, OperatorHoldKind};
 use super::time::{Instant, Seconds};
 
-pub use counted::{CountedPurchases, UnownedCharges};
 pub(crate) use decisions::has_id;
 pub use decisions::{Choice, ChoiceReach, Decisions};
 pub use order_effect::ResumeEffectOnOrder;

@@ -122,6 +122,13 @@ impl Reconciliation {
 }
 
 impl SettlementBreak {
+    /// Returns the time when the money moved, if it is known. A time after the break was first seen comes from a wrong
+    /// clock, and must not make the break look new for ever.
+    pub fn began_at(&self) -> Instant {
+        self.at
+            .map_or(self.first_seen, |at| at.min(self.first_seen))
+    }
+
     /// Returns the key under which the break is acknowledged, which is also the id that the console shows.
     pub fn acknowledgement_key(&self) -> FindingAcknowledgementKey {
         FindingAcknowledgementKey::new(format!("rb_{}", self.number))

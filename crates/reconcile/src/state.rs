@@ -92,6 +92,8 @@ pub struct LiveReconciliationSettings {
     pub accounts: AccountSource,
     /// The time up to which an audit wants every quiet account compared.
     pub audited_to: Option<Instant>,
+    /// How long a charge may be pending before a person has to look at it.
+    pub escalate_after: Option<Seconds>,
 }
 
 impl LiveReconciliationSettings {

@@ -13,6 +13,7 @@ pub mod follow;
 mod key_in_use;
 pub mod line;
 pub mod prometheus;
+pub mod source;
 pub mod split;
 pub mod tally;
 

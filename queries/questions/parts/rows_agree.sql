@@ -18,12 +18,22 @@ CROSS JOIN LATERAL (
     ORDER BY p.status <> 'succeeded', p.id_raw
     LIMIT 1) AS stored_by
 ) resent
+-- It may also replace the row that it marks as paid.
+CROSS JOIN LATERAL (
+  SELECT CASE
+    WHEN resent.is_rowless THEN resent.stored_by
+    WHEN d.action <> 'adopt' OR d.payment_id IS NULL OR resent.stored_by IS NULL THEN d.payment_id
+    WHEN EXISTS (SELECT 1 FROM near_payments p WHERE p.id_raw = {d.payment_id as payments.id}) THEN d.payment_id
+    ELSE resent.stored_by
+  END AS payment_id
+) target
 -- else
 CROSS JOIN (SELECT false AS is_rowless, NULL::text AS stored_by) resent
+CROSS JOIN LATERAL (SELECT d.payment_id) target
 -- end
 LEFT JOIN LATERAL (
   SELECT p.* FROM near_payments p
-  WHERE d.is_asked AND (p.id_raw = {(CASE WHEN resent.is_rowless THEN resent.stored_by ELSE d.payment_id END) as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
+  WHERE d.is_asked AND (p.id_raw = {target.payment_id as payments.id} OR (d.payment_id IS NULL AND {payments p of d.scope, d.key}))
 -- if payments.tenant
   -- Another tenant may use the same id.
   ORDER BY ({payments p is d.scope, d.key}) IS NOT TRUE, p.urgency

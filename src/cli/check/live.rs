@@ -67,7 +67,7 @@ pub(super) fn reconciliation_sentences(snapshot: &Snapshot) -> impl Iterator<Ite
     let compared = snapshot.live.iter();
     let compared = compared.filter_map(|summary| summary.summary_sentence(snapshot.db_now));
     compared
-        .chain(Incident::of_findings(snapshot).sentence())
+        .chain(Incident::of_snapshot(snapshot).sentence())
         .chain(
             snapshot
                 .set_aside

@@ -5,12 +5,12 @@ use monitor::snapshot::Snapshot;
 use payments::answer::DatabaseQueryOutcome;
 use pgconnect::EnvVarReader;
 use responses::HttpResponseCounts;
+use responses::source::{ResponseCountSource, ResponseCountsConfig};
 
 use super::{DoctorCheckOutcome, DoctorFinding};
 use engine::clock;
 use engine::watch::responses::{
-    HttpResponseCountFeed, ResponseCountSource, ResponseCountsConfig, ResponseCountsReport,
-    describe_recent_counts,
+    HttpResponseCountFeed, ResponseCountsReport, describe_recent_counts,
 };
 
 pub(super) async fn check_http_response_count_source(

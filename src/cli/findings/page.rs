@@ -5,12 +5,11 @@ use std::collections::HashMap;
 use super::ReconciledDatabase;
 use document::{Count, Document, Text, Tone};
 use guard::acknowledgement::FindingToAcknowledge;
-use guard::payment_state::PaymentState;
 use monitor::cause;
-use monitor::incident::{Incident, Subject, describe_attention};
+use monitor::incident::{Incident, Purchases, Subject, describe_attention};
 use monitor::snapshot::Snapshot;
+use payments::balance::PaymentState;
 use payments::ids::{OrderId, RecordId};
-use payments::money::Totals;
 use payments::record::Record;
 use payments::time::{age, format_duration, format_hh_mm_dated_unless_today};
 
@@ -27,14 +26,10 @@ pub fn build(
     flags: &str,
 ) -> Document {
     let snapshot = &database.snapshot;
-    let incident = Incident::of_findings(snapshot);
-    let (found, others): (Vec<&Record>, Vec<&Record>) = stuck
-        .iter()
-        .partition(|record| incident.covers(Some(&record.id), record.order.as_ref()));
-    let other_purchases = incident.count_others(&others, snapshot.order_model);
-    let mut page = Document::new(verdict(database, &incident, other_purchases));
+    let incident = Incident::unasked(snapshot, stuck);
+    let mut page = Document::new(verdict(database, &incident));
     add_states(&mut page, database, &incident, orders);
-    add_stuck_without_finding(&mut page, &others, flags);
+    add_stuck_without_finding(&mut page, &incident, flags);
     page.details(|page| add_each_finding(page, database, orders));
     for summary in &snapshot.live {
         if let Some(sentence) = summary.summary_sentence(snapshot.db_now) {
@@ -56,6 +51,11 @@ pub fn build(
         let doubt = format!("There may be more findings: {why}");
         page.add_paragraph(Text::toned(Tone::Unknown, doubt));
     }
+    let found = stuck
+        .iter()
+        .zip(&incident.entries)
+        .filter(|(_, entry)| entry.has_finding);
+    let found: Vec<&Record> = found.map(|(record, _)| record).collect();
     if let Some(cause) = main_cause(database, &found) {
         page.add_labelled_value("Cause", cause);
     }
@@ -88,21 +88,20 @@ fn add_each_finding(
 }
 
 /// A payment without a charge has no finding, and still needs attention while it is stuck.
-fn add_stuck_without_finding(page: &mut Document, stuck: &[&Record], flags: &str) {
-    if stuck.is_empty() {
-        return;
+fn add_stuck_without_finding(page: &mut Document, incident: &Incident, flags: &str) {
+    let stuck = incident.entries.iter().filter(|entry| !entry.has_finding);
+    for total in Purchases::by_state(stuck).into_values() {
+        page.add_count(Count {
+            count: total.count,
+            label: "stuck, without a finding".into(),
+            money: total.money.to_string(),
+            hint: Text::command(format!("unstuck resume --all{flags}")),
+        });
     }
-    let money: Totals = stuck.iter().map(|record| record.money.as_ref()).collect();
-    page.add_count(Count {
-        count: stuck.len(),
-        label: "stuck, without a finding".into(),
-        money: money.to_string(),
-        hint: Text::command(format!("unstuck resume --all{flags}")),
-    });
 }
 
-fn verdict(database: &ReconciledDatabase, incident: &Incident, other_stuck: usize) -> Text {
-    let headline = describe_attention(incident.needing_attention() + other_stuck);
+fn verdict(database: &ReconciledDatabase, incident: &Incident) -> Text {
+    let headline = describe_attention(incident.needing_attention());
     let snapshot = &database.snapshot;
     let times = || snapshot.open_findings().map(|finding| finding.at);
     let Some((first, last)) = times().min().zip(times().max()) else {
@@ -111,7 +110,7 @@ fn verdict(database: &ReconciledDatabase, incident: &Incident, other_stuck: usiz
                 Tone::Caution,
                 "The settlement reports differ from our database",
             )
-        } else if other_stuck > 0 {
+        } else if incident.needing_attention() > 0 {
             Text::verdict(Tone::Caution, &headline)
         } else if database.why_findings_may_be_incomplete().is_some() {
             Text::verdict(Tone::Unknown, "No findings so far, but there may be some")
@@ -145,12 +144,8 @@ fn add_states(
             .map_or(finding.charge.as_str(), OrderId::as_str);
         names.insert(finding.operation(), name);
     }
-    for (subject, total) in incident.totals() {
-        let lines = incident.lines.iter();
-        let ids = lines.filter(|(key, _)| key.subject == subject);
-        let named = ids
-            .flat_map(|(_, line)| &line.ids)
-            .filter_map(|id| names.get(id));
+    for (subject, total) in incident.findings_by_state() {
+        let named = total.ids.iter().filter_map(|id| names.get(id));
         let tone = if subject.is_charged() {
             Tone::Critical
         } else {
@@ -203,11 +198,13 @@ fn next_commands(incident: &Incident, snapshot: &Snapshot) -> Vec<&'static str> 
     const REFUNDS: &str = "findings --refunds refunds.csv";
     // Only the tickets behind the sheet tell which lines of an export are double charges.
     let mut commands = Vec::from_iter((!snapshot.exported.is_empty()).then_some(REFUNDS));
-    for subject in incident.totals().into_keys() {
+    for subject in incident.findings_by_state().into_keys() {
         let command = match subject {
             CHARGED_TWICE => REFUNDS,
             Subject::Payment(_) => "resume --all",
-            Subject::Finding(_) | Subject::Unasked | Subject::Unlisted => "triage ORDER --lookup",
+            Subject::Finding(_) | Subject::Finished | Subject::Unasked | Subject::Unlisted => {
+                "triage ORDER --lookup"
+            }
         };
         if !commands.contains(&command) {
             commands.push(command);

@@ -6,8 +6,10 @@ use serde_json::json;
 
 use crate::cli::args::ReconcileArgs;
 use crate::cli::out::{ExitCode, Out};
-use payments::money::Totals;
+use document::settlement::{describe_break_kind, describe_settlement_totals};
+use document::{Count, Document};
 use payments::time::format_timestamp;
+use reconcile::settlement::BreakKind;
 use settlement::format::SettlementReportFormat;
 use store::comparing::settlement::ReportLoadSummary;
 
@@ -55,50 +57,41 @@ fn print_reconciliation_as_text(file: &Path, settled: &ReportLoadSummary, out: &
     if report.lines == 0 {
         return out.print_line(&format!("{}: no lines.", file.display()));
     }
-    out.print_line(&format!(
+    let mut page = Document::new(format!(
         "{}: {} lines, {} compared, {} breaks.",
         file.display(),
         report.lines,
         settled.compared_line_count(),
         settled.breaks.values().sum::<u64>()
     ));
-    for (kind, count) in &settled.breaks {
-        out.print_line(&format!("  {count:>8}  {kind}"));
+    for kind in BreakKind::ALL {
+        if let Some(count) = settled.breaks.get(kind.as_str()) {
+            page.add_count(Count {
+                count: usize::try_from(*count).unwrap_or(usize::MAX),
+                label: kind.as_str().into(),
+                hint: describe_break_kind(kind).into(),
+                ..Count::default()
+            });
+        }
     }
-    let skipped = settled
-        .skipped
-        .iter()
-        .map(|(kind, count)| format!("{count} of type {kind}"));
-    let skipped: Vec<String> = skipped.collect();
+    page.add_labelled_value("Charges", describe_settlement_totals(report));
+    if let Some((from, to)) = report.from.zip(report.to) {
+        let [from, to] = [from, to].map(format_timestamp);
+        page.add_labelled_value(
+            "Period",
+            format!("Our payments from {from} to {to} were expected in it."),
+        );
+    }
+    let skipped: Vec<String> = (settled.skipped.iter())
+        .map(|(kind, count)| format!("{count} of type {kind}"))
+        .collect();
     if !skipped.is_empty() {
-        out.print_line(&format!(
-            "  not compared: {}. Only charges are compared with payments.",
+        page.add_paragraph(format!(
+            "Only charges are compared with payments. These lines were not compared: {}.",
             skipped.join(", ")
         ));
     }
-    let sum = |totals: &Totals| {
-        if totals.is_empty() {
-            "nothing".to_owned()
-        } else {
-            totals.to_string()
-        }
-    };
-    out.print_line(&format!(
-        "  charges: {} in the report; the matching payments in our database total {}.",
-        sum(&report.theirs),
-        sum(&report.ours)
-    ));
-    if let Some((from, to)) = report.from.zip(report.to) {
-        out.print_line(&format!(
-            "  period: our payments from {} to {} were expected in it.",
-            format_timestamp(from),
-            format_timestamp(to)
-        ));
-    }
-    out.print_line(&match &report.stated {
-        Some(stated) => format!("  totals: {stated}, as the report states"),
-        None => "  totals: not stated by the provider".to_owned(),
-    });
+    out.print(&page);
 }
 
 /// Returns the reasons why a settlement report without mismatches would still not prove that it agrees with our

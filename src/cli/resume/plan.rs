@@ -454,7 +454,7 @@ impl ResumePlanner<'_> {
             .asking_for(self.step, Chosen::ByName);
         let results = Box::pin(planning.next_batch()).await.unwrap_or_default();
         complete_proofs(self.session, &mut planning, out).await;
-        let (proposal, gaps) = planning.into_proposed_step_for_one_payment();
+        let (proposal, gaps) = planning.into_proposed_step_for_one_payment().await;
         self.gaps.extend(gaps);
         proposal.ok_or_else(|| {
             let error = results.into_iter().find_map(|(_, result)| result.err());

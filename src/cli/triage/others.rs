@@ -7,30 +7,12 @@ use super::args::TriageArgs;
 use super::gather::TriagedSupportCase;
 use crate::cli::format_timestamp;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use document::Document;
 use payments::cause::DoubleChargeCause;
 use payments::money::Totals;
 use payments::time::Instant;
-use triage::others::{AffectedPurchase, MAX_AFFECTED_PURCHASES};
+use triage::others::MAX_AFFECTED_PURCHASES;
 use triage::verdict::DoubleChargeVerdict;
-
-/// Returns the record's id, or the provider id of a charge that is not in our database.
-fn record_or_charge_id(other: &AffectedPurchase) -> String {
-    let theirs = || {
-        other
-            .provider_ref
-            .as_ref()
-            .map_or_else(|| "-".to_owned(), ToString::to_string)
-    };
-    other.id.as_ref().map_or_else(theirs, ToString::to_string)
-}
-
-/// All orders affected by one cause since a given time.
-struct AffectedOrders {
-    cause: DoubleChargeCause,
-    since: Instant,
-    others: Vec<AffectedPurchase>,
-    now: Instant,
-}
 
 pub(super) fn no_cause_to_search_by_error(verdict: DoubleChargeVerdict) -> Failure {
     Failure::problem_or_refusal(format!(
@@ -49,11 +31,12 @@ pub(super) fn database_time_of_support_case(
     })
 }
 
-/// Finds the other orders that are affected by the same cause as this verdict, or returns why that is not possible.
-async fn find_other_orders_with_same_cause(
+/// Lists the other orders with the cause of this verdict.
+pub(super) async fn list_affected_orders(
     args: &TriageArgs,
     gathered: &TriagedSupportCase,
-) -> Result<AffectedOrders, Failure> {
+    out: &mut Out<'_>,
+) -> CommandResult {
     let is = &gathered.triage;
     let cause = is
         .cause
@@ -72,62 +55,24 @@ async fn find_other_orders_with_same_cause(
         .find_orders_with_same_cause(cause, since)
         .await
         .map_err(Failure::for_undetermined_result)?;
-    Ok(AffectedOrders {
-        cause,
-        since,
-        others,
-        now,
-    })
-}
-
-/// Lists the affected orders, with the total per currency.
-pub(super) async fn list_affected_orders(
-    args: &TriageArgs,
-    gathered: &TriagedSupportCase,
-    out: &mut Out<'_>,
-) -> CommandResult {
-    let AffectedOrders {
-        cause,
-        since,
-        others,
-        now,
-    } = find_other_orders_with_same_cause(args, gathered).await?;
-    let at_risk: Totals = others
-        .iter()
-        .filter_map(|other| other.at_risk.clone())
-        .collect();
-    let cut = others.len() >= MAX_AFFECTED_PURCHASES;
     if args.form.json {
+        let at_risk: Totals = others
+            .iter()
+            .filter_map(|other| other.at_risk.clone())
+            .collect();
+        let cut = others.len() >= MAX_AFFECTED_PURCHASES;
         out.print_json(
             &json!({"cause": cause, "since": since, "as_of": now, "cut": cut, "at_risk": at_risk, "others": others}),
         );
         return Ok(ExitCode::Ok);
     }
-    let (more, least) = if cut {
-        (" or more", "at least ")
-    } else {
-        ("", "")
-    };
-    let (count, day) = (others.len(), since.format("%Y-%m-%d %H:%MZ"));
-    out.print_line(&format!(
-        "{count}{more} with the same cause since {day}: {}.",
-        cause.as_str()
-    ));
-    if !at_risk.is_empty() {
-        out.print_line(&format!("At risk: {least}{at_risk}"));
-    }
-    for other in &others {
-        let order = other.order.as_ref().map_or("-", |order| order.as_str());
-        let money = other
-            .at_risk
-            .as_ref()
-            .map_or_else(|| "-".to_owned(), ToString::to_string);
-        out.print_line(&format!(
-            "  {}  {}  order {order}  {money}  {}",
-            format_timestamp(other.at),
-            record_or_charge_id(other),
-            other.what
-        ));
-    }
+    let period = format!(
+        "with the cause {} since {}",
+        cause.as_str(),
+        format_timestamp(since)
+    );
+    let mut page = Document::new(document::others::summary(&others, &period));
+    page.add_purchases(document::others::table(&others));
+    out.print(&page);
     Ok(ExitCode::Ok)
 }

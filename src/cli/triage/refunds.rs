@@ -7,7 +7,6 @@ use super::gather::TriagedSupportCase;
 use super::{others, write_new_file};
 use crate::cli::args::TriageArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::refund_file;
 use crate::shell::{document, refund_sheet};
 use console::WriteMode;
 use engine::support::refunds;
@@ -69,6 +68,11 @@ pub(super) async fn write_refunds_file(
         &refund_sheet::build_refund_export_table(&found).masked_csv(),
     )?;
     out.print_line(&refund_sheet::refund_summary_sentence(&found, &search));
+    let mut charges = ::document::Document::default();
+    charges.details(|page| {
+        ::document::refunds::add_charges(page, &found, |_| "".into(), ToString::to_string);
+    });
+    out.print(&charges);
     if acting == WriteMode::On
         && let Err(why) = document::log(store, &context.operator, &document::of_sheet(&found)).await
     {
@@ -76,7 +80,7 @@ pub(super) async fn write_refunds_file(
     }
     let coverage = describe_coverage(cause, &search, since, includes_findings);
     out.print_line(&format!("{} covers: {coverage}.", file.display()));
-    for line in refund_file::left_out_lines(&found) {
+    for line in ::document::refunds::left_out(&found) {
         out.print_line(&line);
     }
     Ok(

@@ -6,8 +6,8 @@ use std::time::Duration;
 use ::demo::service::DEMO_PROVIDER_NAME;
 use console::dialog::plan::PlanDialog;
 use console::dialog::steps::DialogPhase;
-use console::keys::key::{Chord, Key};
 use console::{ConsoleSettings, Model, Msg, WriteMode, update};
+use controls::key::{Chord, Key};
 use engine::clock;
 use engine::service_store::ServiceStore;
 use guard::saved_plan::PlanStepStatus;
@@ -83,7 +83,7 @@ impl HeadlessConsole {
             normals: std::collections::BTreeMap::new(),
             second: console::data::ApproverConsoleAvailability::None,
             practice: console::data::lesson::PracticeDrillCatalogue::default(),
-            team: console::data::team::TeamSettings::default(),
+            team: controls::team::TeamSettings::default(),
         };
         Self {
             model: Model::new(setup),

@@ -229,7 +229,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "reads saved charges, or asks for them by requests that are steps",
     ),
     (
-        "crates/engine/src/group/left_out.rs",
+        "crates/engine/src/group/rest.rs",
         "ensure_state_loaded",
         "reads the saved findings before there is a plan",
     ),

@@ -1,6 +1,6 @@
 //! The lists of keys, incidents and crates in the manual are complete.
 
-use console::keys::keymap;
+use controls::keymap;
 
 use super::pages::{generated, page, root};
 

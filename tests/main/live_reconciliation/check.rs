@@ -70,6 +70,29 @@ pub(super) fn check(place: &Place, code: i32) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_debit_raises_an_alarm_once_its_plan_asks_for_a_person() {
+    let mut shop = Shop::open().await;
+    for (order, ago) in [(10, 50 * HOUR), (11, HOUR)] {
+        shop.row(order, &format!("pi_{order}"), "open", ago).await;
+        shop.pay(&order.to_string(), Some(order), ago);
+        shop.stripe.set_processing(&order.to_string());
+    }
+    let place = shop.machine("last_send_after = '1m'");
+    let text = std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap();
+    let limited = text.replace(
+        "[providers.stripe]",
+        "[providers.stripe]\nescalate_after = '2d'",
+    );
+    let place = place.file("unstuck.toml", &limited);
+
+    let checked = check(&place, 2);
+    assert_eq!(checked["not_at_risk"]["processing"], 1);
+    assert_eq!(checked["at_risk"]["money"][0]["minor"], 500);
+    let plan = run(&place, &["resume", "--all"], 1).output;
+    assert!(plan.contains("1 need a person, 1 must wait"), "{plan}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn abandoned_payments_have_their_own_count_and_no_alarm() {
     let mut shop = Shop::open().await;
     shop.row(10, "pi_10", "open", HOUR).await;

@@ -84,6 +84,8 @@ async fn the_plan_names_the_only_charge_that_fits_and_proposes_nothing() {
     assert_eq!(steps(&planned)[&4]["nearest_charge"], "tx_4");
     assert_eq!(steps(&planned)[&4]["proposed_statement"], json!(null));
     assert_eq!(steps(&planned)[&5]["proposed_statement"], json!(null));
+    let named = service.place.run(&["resume", "payment", "4", "--json"]);
+    assert_eq!(steps(&named)[&4]["nearest_charge"], "tx_4");
 }
 
 #[tokio::test(flavor = "multi_thread")]

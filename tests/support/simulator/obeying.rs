@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::gateway::Gateway;
 use super::shop::{ChargeState, Provider, Shop, Story};
 use super::staff::{COMPARE_EVERY, ENVIRONMENT, Staff};
-use super::{attempt_named, findings_in, machine, printed, tables, truth};
+use super::{attempt_named, findings_in, machine, printed, tables, truth, views};
 use crate::support::acting::described;
 use crate::support::obedient::{ObedientOperator, Outside, service_rows};
 use crate::support::store::{Ground, Tables};
@@ -28,6 +28,25 @@ pub async fn obey_until_the_incident_ends(shop: Shop) {
     assert_eq!(incident.staff.operator.run(&["check"]).code, 2);
     incident.obey_commands().await;
     incident.assert_ended().await;
+}
+
+/// Panics unless all views agree before and after each plan, and after each piece of work outside the product.
+pub async fn compare_views_at_every_moment(shop: Shop) {
+    println!("{}", shop.name());
+    let mut incident = Box::pin(Incident::begin(shop)).await;
+    for _ in 0..MOST_ROUNDS {
+        let before = incident.progress().await;
+        views::assert_views_agree(&incident.staff.operator);
+        incident.staff.apply(&incident.staff.plan_all());
+        if incident.progress().await != before {
+            tokio::time::sleep(COMPARE_EVERY).await;
+            views::assert_views_agree(&incident.staff.operator);
+        }
+        incident.work_outside_the_product().await;
+        if incident.progress().await == before {
+            break;
+        }
+    }
 }
 
 /// Panics unless obeying the console leaves the rows that obeying the commands leaves in a twin of the shop, and the

@@ -6,8 +6,8 @@ use crate::settings::{
     CommandLineOverrides, DATABASE_URL_VARIABLE, Settings, SettingsError, resolve_theme_and_charset,
 };
 use crate::{Config, parse_config};
-use console::data::WriteMode;
-use console::ui::theme::ThemeOrigin;
+use controls::team::WriteMode;
+use controls::theme::ThemeOrigin;
 use payments::environment::LiveOrTestMode;
 use safetext::glyphs::Charset;
 

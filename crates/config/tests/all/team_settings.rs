@@ -133,7 +133,7 @@ fn a_record_shows_its_tries_and_links_and_c_copies_them() {
     console
         .keys("l<C-d>")
         .shows("the provider's request id req_8Kq2");
-    let link = console::data::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
+    let link = controls::team::LinkTemplate::parse("https://l/{key}?o={order}").unwrap();
     let hostile = record("s", "../{order}&\u{1b}", "o", 1, 60, RecoveryPoint::Created);
     assert_eq!(
         link.url_for_record(&hostile).unwrap(),

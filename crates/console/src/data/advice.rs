@@ -3,8 +3,7 @@
 use super::ConsoleData;
 use guard::advice::DecisionRequest;
 use guard::record_history::RecordWithHistory;
-use monitor::incident::NextSteps as _;
-use monitor::lookup_summary::PaymentLookupSummary;
+use guard::standing::Standing;
 use payments::ids::RecordId;
 use payments::next_step::{Advice, NextStep, Reason};
 use payments::record::Record;
@@ -17,7 +16,7 @@ impl ConsoleData {
         let history = self.records.get(id)?;
         let known = self
             .newest_known_record(id)
-            .and_then(|record| self.state_and_step(record));
+            .and_then(|record| self.standing(record));
         if let Some(why) = known
             .as_ref()
             .and_then(|known| self.unsettled_repeat(known))
@@ -50,13 +49,14 @@ impl ConsoleData {
 
     /// Returns the step of a payment in a list. Most of those have not been read in full.
     pub(crate) fn listed_step(&self, record: &Record, now: Now) -> NextStep {
-        if let Some(findings) = self.findings_of_unlisted(&record.id) {
-            return self.line_of_findings(findings).step;
+        if let Some((desk, findings)) = self.desk().zip(self.findings_of_unlisted(&record.id)) {
+            let (_, step) = desk.work_on_findings(findings);
+            return step;
         }
         if let Some(advice) = self.advice(&record.id, now) {
             return advice.step;
         }
-        match self.state_and_step(record) {
+        match self.standing(record) {
             Some(known) if self.unsettled_repeat(&known).is_some() => NextStep::Escalate,
             Some(known) => known.next,
             None if record.lease.is_live(self.database_time_for_ages(now)) => NextStep::Wait,
@@ -70,8 +70,9 @@ impl ConsoleData {
     }
 
     /// Says that the customer may have bought the same again, unless somebody is dealing with the payment.
-    fn unsettled_repeat<'k>(&self, known: &'k PaymentLookupSummary) -> Option<&'k str> {
-        if self.is_escalated_or_awaiting_action(&known.id) {
+    fn unsettled_repeat<'k>(&self, known: &'k Standing) -> Option<&'k str> {
+        let (desk, id) = (self.desk()?, &known.id);
+        if desk.is_escalated(id) || desk.awaits_approver(id) || desk.is_left_to_service(id) {
             return None;
         }
         known.repeat.as_deref()

@@ -4,13 +4,13 @@
 //! stuck, and it is unknown as long as the provider has not said what happened to it.
 
 use super::ConsoleData;
-use guard::payment_state::PaymentState;
 use monitor::alarm::{self, Level};
 use monitor::checking::FirstRead;
 use monitor::rates::ResponseCountsPerMinute;
 use monitor::responses::{ErrorStatus, JudgedRate};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::DatabaseQueryOutcome;
+use payments::balance::PaymentState;
 use payments::money::{ExactOrCappedCount, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
@@ -194,7 +194,7 @@ impl ConsoleData {
             && self
                 .unresolved_records()
                 .iter()
-                .all(|record| self.state_and_step(record).is_none())
+                .all(|record| self.standing(record).is_none())
     }
 
     fn leave_out_answered(&self, counted: &mut PaymentCount) {

@@ -9,7 +9,6 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::data::marks::{MarkedRecord, MarkedRecordState};
-use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
 use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
 use crate::screen::record::next_step;
@@ -18,6 +17,7 @@ use crate::ui::document_lines;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::table::selection_marker;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use guard::action::{RequestedAction, recovery_step_title};
 use guard::approval::ApprovalRequirement;
 use guard::plan::plan_requested_action;
@@ -83,9 +83,11 @@ impl ActionMenu {
             return &[];
         };
         let is_stated = |record: &Record| {
-            let known = data.state_and_step(record);
+            let known = data.standing(record);
             known.is_some_and(|known| known.next == NextStep::State)
-                || data.can_only_be_stated(record)
+                || data
+                    .desk()
+                    .is_some_and(|desk| desk.can_only_be_stated(record))
         };
         let advice = data.advice(id, now);
         let history = data.records.get(id);

@@ -7,11 +7,11 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::effect::Effect;
-use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use crate::list::position_after_motion;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::{AppCommand, Command, KeyBindingScope, RowCommand, key_label};
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;

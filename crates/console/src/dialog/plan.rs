@@ -16,14 +16,14 @@ use super::steps::{
 };
 use crate::data::ConsoleData;
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect};
-use crate::keys::keymap::{
-    AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand, SupportCaseCommand,
-};
 use crate::list::position_after_motion;
 use crate::msg::{PlanDialogResponse, RecordReadResult};
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::Line;
+use controls::keymap::{
+    AppCommand, Command, KeyBindingScope, PlanDialogCommand, RowCommand, SupportCaseCommand,
+};
 use guard::log::Outcome;
 use guard::plan::{ConfirmationPhrase, Plan, StepRefusal};
 use guard::record_history::RecordWithHistory;

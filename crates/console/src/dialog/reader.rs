@@ -2,18 +2,18 @@
 
 use ratatui::layout::Rect;
 
-use crate::data::team::ConsoleUserRole;
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::effect::Effect;
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{
-    AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, binding_key_labels,
-};
 use crate::list::position_after_motion;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::tab::ScreenInfo;
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::{
+    AppCommand, Command, KEYMAP, KeyBindingScope, RowCommand, binding_key_labels,
+};
+use controls::team::ConsoleUserRole;
 use safetext::safe_truncated_text;
 use triage::candidates::PaymentSearchMatch;
 

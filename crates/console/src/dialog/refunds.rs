@@ -7,7 +7,6 @@ use ratatui::layout::Rect;
 
 use crate::data::{ApproverConsoleAvailability, ConsoleData};
 use crate::effect::{Effect, RefundPurpose, RefundScope, Simulation, SupportScreenRequest};
-use crate::keys::keymap::{Command, RowCommand, SupportCaseCommand};
 use crate::list::position_after_motion;
 use crate::msg::RefundList;
 use crate::navigation::{ConsolePage, ScreenId};
@@ -15,10 +14,11 @@ use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::widgets::rows::data_unavailable_line;
 use crate::ui::widgets::table::selection_marker;
-use crate::ui::{Canvas, Line, StyleRole};
+use crate::ui::{Canvas, Line, StyleRole, document_lines};
+use controls::keymap::{Command, RowCommand, SupportCaseCommand};
+use document::{Text, refunds};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
-use triage::page::charges::Advice;
 use triage::refunds::{RefundSheet, RefundSheetRow};
 
 /// How many purchases stay visible above the cursor when the list scrolls.
@@ -154,40 +154,11 @@ impl RefundDialog {
             next_step(data, purpose, sheet),
             Line::empty(),
         ];
-        let names: Vec<String> = sheet.rows().map(|row| name(data, row)).collect();
-        let width = names
-            .iter()
-            .map(|name| name.chars().count())
-            .max()
-            .unwrap_or(0);
-        let widest = |text: fn(&RefundSheetRow) -> String| {
-            sheet
-                .rows()
-                .map(|row| text(row).chars().count())
-                .max()
-                .unwrap_or(0)
-        };
-        let ids = widest(|row| row.back.charge.to_string());
-        let sums = widest(|row| row.back.money.to_string());
-        for (place, (row, name)) in sheet.rows().zip(names).enumerate() {
-            lines.push(
-                selection_marker(place == self.cursor)
-                    .append_plain(format!("{name:<width$}  "))
-                    .append_styled(
-                        StyleRole::Critical,
-                        format!("{:<8}", Advice::Refund.label()),
-                    )
-                    .append_styled(
-                        StyleRole::Heading,
-                        format!("{:<ids$}", row.back.charge.as_str()),
-                    )
-                    .append_plain(format!("  {:>sums$}", row.back.money.to_string())),
-            );
-            lines.extend(row.keep.iter().map(|keep| {
-                let text = format!(" {:width$}  {:<8}{keep}", "", Advice::Keep.label());
-                Line::new(StyleRole::Dim, text)
-            }));
-        }
+        let marker = |place| Text::key(if place == self.cursor { "▌" } else { " " });
+        let name = |id: &RecordId| data.payment_display_label(id);
+        lines.extend(document_lines(|page| {
+            refunds::add_charges(page, sheet, marker, name);
+        }));
         for (place, id) in sheet.to_check().iter().enumerate() {
             lines.push(
                 selection_marker(sheet.rows().len() + place == self.cursor)
@@ -197,15 +168,6 @@ impl RefundDialog {
         }
         lines
     }
-}
-
-fn name(data: &ConsoleData, row: &RefundSheetRow) -> String {
-    let number = (row.order_code.as_ref()).or(row.order.as_ref());
-    let of_record = || Some(data.payment_display_label(row.record.as_ref()?));
-    let name = number
-        .map(|number| format!("order {number}"))
-        .or_else(of_record);
-    name.unwrap_or_default()
 }
 
 /// Whether this console runs a demo, and has written each of these refunds to a sheet.

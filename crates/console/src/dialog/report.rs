@@ -6,15 +6,16 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::effect::Effect;
-use crate::keys::keymap::{Command, RowCommand, SupportCaseCommand};
 use crate::list::position_after_motion;
 use crate::msg::{ReportDraft, ReportStatus};
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::ui::widgets::panel::draw_dialog_box;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::{Command, RowCommand, SupportCaseCommand};
 use guard::saved_plan::BulkTaskProgress;
 use monitor::snapshot::Snapshot;
 use payments::time::Instant;
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 /// The width of the longest label, with its gap.
 const LABEL_WIDTH: usize = 21;
@@ -120,12 +121,22 @@ impl ReportDialog {
     }
 }
 
+/// A comparison that is still running counts as an alarm, because it keeps the report open too.
 fn alarm_keys(data: &ConsoleData) -> BTreeSet<String> {
-    let Some((_, assessment)) = data.snapshot_with_alarms() else {
+    let Some((snapshot, assessment)) = data.snapshot_with_alarms() else {
         return BTreeSet::new();
     };
-    let alarms = assessment.alarms.iter();
-    alarms.map(|alarm| alarm.key.clone()).collect()
+    let alarms = assessment.alarms.iter().map(|alarm| alarm.key.clone());
+    let is_comparing = |live: &&LiveReconciliationSummary| {
+        matches!(
+            live.status,
+            LiveReconciliationStatus::NotStarted | LiveReconciliationStatus::CatchingUp
+        )
+    };
+    let comparisons = snapshot.live.iter().filter(is_comparing);
+    alarms
+        .chain(comparisons.map(|live| format!("comparing {}", live.provider)))
+        .collect()
 }
 
 fn summary_lines(draft: &ReportDraft) -> Vec<Line> {

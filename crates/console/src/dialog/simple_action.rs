@@ -6,9 +6,9 @@ use super::steps::{
 };
 use crate::data::ConsoleData;
 use crate::effect::Effect;
-use crate::keys::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use crate::msg::OperatorActionResult;
 use crate::requests::{DialogToOpen, RecordSelectionChange, UiRequests};
+use controls::keymap::{AppCommand, Command, PlanDialogCommand, RowCommand};
 use guard::action::RequestedAction;
 use guard::log::Outcome;
 use guard::plan::{Plan, StepRefusal, plan_requested_action};

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 
 use crate::effect::{BulkPaymentTask, DialogRunNumber, Effect, ExportFile, STATED_SHEET};
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
 use crate::msg::BulkTaskResponse;
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::sheet::{ExportSheet, amount_and_currency_cells, cell_text_or_empty};
+use controls::keymap::{Command, PlanDialogCommand, RowCommand, SupportCaseCommand};
 use guard::saved_plan::BulkTaskProgress;
 use payments::evidence::Statement;
 use payments::ids::RecordId;

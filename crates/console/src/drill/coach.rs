@@ -165,7 +165,8 @@ fn decide(data: &ConsoleData, id: &RecordId, now: Now) -> String {
             | RecoveryStep::FinishAsReversed { .. },
         ) => format!("Press a, then r, to ask an approver. {APPROVER_HINT}"),
         Some(RecoveryStep::Refuse(_))
-            if (data.newest_known_record(id)).is_some_and(|one| data.is_leased_to_another(one)) =>
+            if let Some((desk, record)) = data.desk().zip(data.newest_known_record(id))
+                && desk.is_leased_to_another(record) =>
         {
             "Wait until the worker's lease has expired.".to_owned()
         }

@@ -3,7 +3,7 @@
 
 use tui_input::{Input, InputRequest};
 
-use super::key::{Chord, Key, KeyModifier};
+use controls::key::{Chord, Key, KeyModifier};
 
 /// A single-line text field.
 #[derive(Debug, Clone, Default)]

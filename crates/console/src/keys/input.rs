@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 use chrono::TimeDelta;
 
-use super::key::{Chord, Key, KeyModifier};
+use controls::key::{Chord, Key, KeyModifier};
 use payments::time::Now;
 
 /// More keys than this within [`PASTE_DETECTION_WINDOW`] count as a paste.

@@ -4,7 +4,6 @@
 use ratatui::Frame;
 
 use crate::data::ConsoleData;
-use crate::keys::keymap::{self, KeyBindingScope};
 use crate::model::Model;
 use crate::screen::style_for_alarm_level;
 use crate::ui::layout::ScreenAreas;
@@ -15,6 +14,7 @@ use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
 use crate::view::{data_age_label, environment_label_style};
+use controls::keymap::{self, KeyBindingScope};
 use monitor::alarm::{AlarmAssessment, Level};
 use monitor::cause::RecordsWithSameCause;
 use monitor::combined::{self, DatabaseStatus};

@@ -3,14 +3,14 @@
 use crate::dialog::form::FieldName;
 use crate::dialog::{Dialog, no_delete};
 use crate::keys::field::TextInputField;
-use crate::keys::key::{Chord, Key};
-use crate::keys::keymap;
 use crate::model::{LineInputPurpose, Model};
 use crate::msg::Msg;
 use crate::navigation::ScreenId;
 use crate::screen::records::filter_ends_in_keyword_prefix;
 use crate::update::command;
 use crate::update::pending_tab::PendingTabSwitch;
+use controls::key::{Chord, Key};
+use controls::keymap;
 use payments::ids::RecordId;
 use payments::time::Now;
 

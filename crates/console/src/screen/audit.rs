@@ -13,8 +13,6 @@ use std::ops::RangeInclusive;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::keys::keymap::Motion;
-use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
@@ -27,6 +25,8 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::Motion;
+use controls::keymap::RowCommand;
 use groups::Group;
 use guard::log::LogEntry;
 use history::History;

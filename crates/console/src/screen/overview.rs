@@ -4,15 +4,15 @@ use payments::next_step::NextStep;
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::data::open_payments::OverviewPaymentGroup;
+use crate::data::incident::OverviewPaymentGroup;
 use crate::effect::{ProofAttempt, RefundScope};
-use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
 use crate::navigation::ScreenId;
 use crate::navigation::{ConsolePage, ScreenFocusTarget};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::tab::{Screen, ScreenInfo};
+use controls::keymap::RowCommand;
 use monitor::incident::{Incident, LineKey};
 
 use crate::ui::{Canvas, Line};

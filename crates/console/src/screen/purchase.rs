@@ -3,16 +3,16 @@
 use ratatui::layout::Rect;
 
 use super::ticket::{Identity, SearchMatchDetails};
-use crate::data::team::ConsoleUserRole;
 use crate::data::{ConsoleData, WriteMode};
 use crate::effect::{Effect, RefundScope, SupportScreenRequest};
-use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
 use crate::list::{Cursor as _, position_after_motion};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::ui::layout::inset_horizontally;
 use crate::ui::widgets::panel::{Panel, draw_scrolled_lines, max_scroll_offset};
 use crate::ui::{Canvas, Line};
+use controls::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
+use controls::team::ConsoleUserRole;
 use monitor::store_error::StoreError;
 use payments::cause::DoubleChargeCause;
 use payments::ids::RecordId;

@@ -9,9 +9,8 @@ use ratatui::layout::Rect;
 
 use super::record;
 use crate::data::ConsoleData;
-use crate::data::open_payments::OverviewPaymentGroup;
+use crate::data::incident::OverviewPaymentGroup;
 use crate::data::signals::{Reading, RecordListKind};
-use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::ScreenFocusTarget;
@@ -26,6 +25,7 @@ use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary}
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::RowCommand;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
 use payments::money::ExactOrCappedCount;

@@ -9,7 +9,6 @@
 use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
-use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState, position_after_motion};
 use crate::navigation::{ScreenFocusTarget, ScreenId};
@@ -27,6 +26,7 @@ use crate::ui::widgets::rows::{
 use crate::ui::widgets::table::{Column, TableLayout};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
+use controls::keymap::RowCommand;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;

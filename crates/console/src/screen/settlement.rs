@@ -16,7 +16,6 @@ use ratatui::layout::Rect;
 
 use super::records::SortDirection;
 use crate::data::ConsoleData;
-use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{KeepRowsInPlace, ListState};
 use crate::navigation::{ScreenId, TimeDisplayMode};
@@ -30,6 +29,7 @@ use crate::ui::widgets::rows::{self, draw_screen_summary, styled_span};
 use crate::ui::widgets::table::{Column, TableLayout};
 use crate::ui::widgets::tabs::TabSign;
 use crate::ui::{Canvas, Line, Span, StyleRole};
+use controls::keymap::RowCommand;
 use guard::acknowledgement::FindingToAcknowledge;
 use monitor::alarm::Level;
 use monitor::snapshot::Snapshot;
@@ -233,7 +233,7 @@ pub(crate) fn count_overdue_breaks(snapshot: &Snapshot) -> Option<(usize, Option
     let old = all
         .breaks
         .iter()
-        .map(weigh::break_start_time)
+        .map(SettlementBreak::began_at)
         .filter(|when| age(*when, snapshot.db_now) > weigh::OVERDUE_BREAK_AGE);
     Some((old.clone().count(), old.min()))
 }
@@ -252,7 +252,7 @@ const BREAK_COLUMNS: &[Column] = &[
 fn break_row_cells(data: &ConsoleData, one: &SettlementBreak, now: Now) -> Vec<Span> {
     let at = data.database_time_for_ages(now);
     let (sign, role) = summary::break_severity_marker(one.kind);
-    let when = weigh::break_start_time(one);
+    let when = one.began_at();
     let when = match data.zone {
         TimeDisplayMode::Ages => format_duration(age(when, at)),
         TimeDisplayMode::Utc => format_hh_mm_dated_unless_today(when, at),
@@ -356,7 +356,7 @@ fn draw_break_details_and_reports(
     let mut below = area;
     if let Some(one) = selected_settlement_break(data, state) {
         let lines =
-            summary::settlement_break_detail_lines(one, settlement_report_of_break(all, one), at);
+            summary::settlement_break_detail_lines(one, settlement_report_of_break(all, one));
         let lines = wrap_lines(&lines, usize::from(area.width.saturating_sub(4)), canvas);
         let wanted = u16::try_from(lines.len())
             .unwrap_or(u16::MAX)

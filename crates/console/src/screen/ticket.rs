@@ -7,7 +7,6 @@ use ratatui::layout::Rect;
 
 use crate::data::ConsoleData;
 use crate::effect::{Effect, SearchSequenceNumber, SupportScreenRequest};
-use crate::keys::keymap::RowCommand;
 use crate::list::{Cursor, KeepRowsInPlace, ListState};
 use crate::navigation::{ConsolePage, ScreenId};
 use crate::requests::{DialogToOpen, UiRequests};
@@ -16,6 +15,7 @@ use crate::ui::widgets::panel::Panel;
 use crate::ui::widgets::rows::{self, data_unavailable_line, draw_screen_summary};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, StyleRole};
+use controls::keymap::RowCommand;
 use payments::ids::RecordId;
 use payments::time::Instant;
 use payments::time::Now;

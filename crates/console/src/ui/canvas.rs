@@ -14,7 +14,7 @@ use super::Appearance;
 use super::layout::LayoutSize;
 use super::line::Line;
 use super::regions::Regions;
-use super::theme::StyleRole;
+use controls::theme::StyleRole;
 use safetext::glyphs::Charset;
 use safetext::safe_text_for_charset;
 

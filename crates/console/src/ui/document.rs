@@ -1,7 +1,11 @@
 //! Writes a document as the console's lines.
 
-use super::{Line, StyleRole};
-use ::document::{Document, Emphasis, INDENT, Row, Span, Text, Tone};
+use ratatui::layout::Rect;
+
+use super::widgets::rows::{draw_list_rows, styled_span};
+use super::widgets::table::Column;
+use super::{Canvas, Line, StyleRole};
+use ::document::{Document, Emphasis, INDENT, Row, Span, Table, Text, Tone};
 use safetext::glyphs::Charset;
 
 /// Returns the lines of what `add` puts into a document.
@@ -24,6 +28,39 @@ pub(crate) fn page_lines(rows: Vec<Row>, width: usize, charset: Charset) -> Vec<
         lead.append_line(text.into()).wrap(width, indent, charset)
     };
     rows.into_iter().flat_map(wrap).collect()
+}
+
+/// Draws a table with a cursor. A narrow window shortens the long cells, and then leaves out columns from the right.
+pub(crate) fn draw_purchases(
+    canvas: &mut Canvas<'_>,
+    area: Rect,
+    table: &Table,
+    cursor: Option<usize>,
+) {
+    const LEAST_WIDTH: u16 = 20;
+    let mut columns = Vec::new();
+    for (position, head) in (0_u8..).zip(&table.heads) {
+        let cells = table
+            .rows
+            .iter()
+            .filter_map(|row| row.get(usize::from(position)));
+        let widest = cells.map(Text::width).fold(head.len(), usize::max);
+        let widest = u16::try_from(widest).unwrap_or(u16::MAX);
+        columns
+            .push(Column::for_text(head, widest.min(LEAST_WIDTH), position).with_max_width(widest));
+    }
+    draw_list_rows(canvas, area, &columns, (&table.rows, cursor), |row| {
+        let spans = row.iter().map(|cell| match cell.0.first() {
+            Some(span) => styled_span(role(span), &span.text),
+            None => styled_span(StyleRole::Normal, ""),
+        });
+        Some(
+            [styled_span(StyleRole::Normal, "")]
+                .into_iter()
+                .chain(spans)
+                .collect(),
+        )
+    });
 }
 
 impl From<Text> for Line {

@@ -4,7 +4,7 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::theme::StyleRole;
+use controls::theme::StyleRole;
 use safetext::glyphs::Charset;
 use safetext::{MAX_DISPLAYED_VALUE_CHARS, safe_text_for_charset, wide};
 

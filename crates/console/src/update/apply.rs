@@ -2,7 +2,6 @@
 
 use super::lookup;
 use crate::data::ConsoleData;
-use crate::data::team::ConsoleUserRole;
 use crate::dialog::Dialog;
 use crate::dialog::form::FieldName;
 use crate::dialog::menu::ActionMenu;
@@ -24,6 +23,7 @@ use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::notice::NoticeTopic;
 use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::records;
+use controls::team::ConsoleUserRole;
 use guard::action::RequestedAction;
 use payments::ids::RecordId;
 use payments::time::Now;

@@ -7,10 +7,6 @@ use crate::dialog::menu::ActionMenu;
 use crate::dialog::{Dialog, reader};
 use crate::effect::Effect;
 use crate::keys::input::KeyPressFilterResult;
-use crate::keys::key::Chord;
-use crate::keys::keymap::{
-    self, AppCommand, Command, KeyBindingScope, RowCommand, SupportCaseCommand,
-};
 use crate::list::KeepRowsInPlace;
 use crate::model::{LineInputPurpose, Model, QuitState};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
@@ -18,6 +14,10 @@ use crate::requests::{DialogToOpen, NavigationRequest, UiRequests};
 use crate::screen::{overview, record};
 use crate::texts::TYPED_TOO_FAST_NOTICE;
 use crate::ui::widgets::tabs::TabSign;
+use controls::key::Chord;
+use controls::keymap::{
+    self, AppCommand, Command, KeyBindingScope, RowCommand, SupportCaseCommand,
+};
 use guard::action::RequestedAction;
 use payments::time::Now;
 

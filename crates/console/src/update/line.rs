@@ -3,11 +3,11 @@
 use super::command;
 use crate::dialog::Dialog;
 use crate::keys::field::TextInputField;
-use crate::keys::keymap::{AppCommand, Command, KeyBindingScope, RowCommand};
 use crate::model::{LineInput, LineInputPurpose, Model};
 use crate::navigation::ScreenFocusTarget;
 use crate::requests::{DialogToOpen, UiRequests};
 use crate::texts::PASTE_DISABLED_NOTICE;
+use controls::keymap::{AppCommand, Command, KeyBindingScope, RowCommand};
 use payments::time::Now;
 
 /// The maximum length of a filter or a command.

@@ -7,7 +7,7 @@ use crate::msg::{BulkTaskResponse, PaymentLookUpResult};
 use crate::requests::UiRequests;
 use crate::texts::LOOK_UP_DONE_NOTICE_PREFIX;
 use guard::action::RequestedAction;
-use guard::payment_state::PaymentState;
+use payments::balance::PaymentState;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 use payments::record::RecordStatus;
@@ -105,8 +105,10 @@ fn summarise_provider_response(report: PaymentLookUpResult) -> Result<String, St
         LookupOutcome::Unreachable { why, .. } => Err(format!("{word}: {why}")),
         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
             let is_open = record.detail.record.status != RecordStatus::Done;
-            let state = PaymentState::from_newest_look_up(&record).filter(|_| is_open);
-            Ok(state.map_or(word, PaymentState::label).to_owned())
+            let balance = record.balance().filter(|_| is_open);
+            Ok(balance
+                .map_or(word, |own| PaymentState::from_balance(&own).label())
+                .to_owned())
         }
     }
 }

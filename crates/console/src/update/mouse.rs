@@ -1,11 +1,11 @@
 //! The mouse selects and scrolls. It presses no key of a dialog, so it confirms nothing.
 
 use super::keys::dispatch_command_to_screen;
-use crate::keys::keymap::{Command, KeyBindingScope, Motion, RowCommand};
 use crate::model::{LineInputPurpose, Model};
 use crate::navigation::{ConsolePage, ScreenFocusTarget, ScreenId};
 use crate::requests::{NavigationRequest, UiRequests};
 use crate::ui::regions::Target;
+use controls::keymap::{Command, KeyBindingScope, Motion, RowCommand};
 use payments::time::Now;
 
 pub fn click(model: &mut Model, target: Target) -> UiRequests {

@@ -3,11 +3,11 @@
 //! Many order numbers begin with a digit, and digits also switch tabs. The digit therefore goes into
 //! the search box, and opens its tab only if no other key follows.
 
-use crate::data::team::ConsoleUserRole;
-use crate::keys::key::Chord;
 use crate::model::Model;
 use crate::navigation::{ScreenFocusTarget, ScreenId};
 use crate::requests::{NavigationRequest, UiRequests};
+use controls::key::Chord;
+use controls::team::ConsoleUserRole;
 use payments::time::{Instant, Now, Seconds};
 
 /// How long a typed digit waits before it switches tabs. A second key within this time makes the digit the start of a

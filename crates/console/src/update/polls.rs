@@ -2,7 +2,6 @@
 
 use super::lookup;
 use crate::data::latest_poll::{DataFreshness, PollResultHandling};
-use crate::data::team::ConsoleUserRole;
 use crate::dialog::Dialog;
 use crate::effect::Effect;
 use crate::list::KeepRowsInPlace;
@@ -11,6 +10,7 @@ use crate::msg::SnapshotPollResult;
 use crate::notice::Notice;
 use crate::requests::UiRequests;
 use crate::ui::StyleRole;
+use controls::team::ConsoleUserRole;
 use guard::approval::ResumeRequestState;
 use monitor::approvals;
 use monitor::snapshot::{Signal, Snapshot};

@@ -3,8 +3,8 @@
 mod answering;
 mod asking;
 
-use console::keys::key::{Chord, Key, all_key_chords};
-use console::keys::keymap::KEYMAP;
+use controls::key::{Chord, Key, all_key_chords};
+use controls::keymap::KEYMAP;
 
 use crate::support::console::Console;
 use crate::support::rendered::{draw, has_text, words};

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use console::Msg;
 use console::effect::PanelRequest;
-use console::keys::key::Key as Pressed;
-use console::keys::keymap::Motion;
 use console::msg::{PanelResponse, SnapshotPollResult};
 use console::navigation::{ConsolePage, ScreenId};
 use console::ui::regions::Target;
+use controls::key::Key as Pressed;
+use controls::keymap::Motion;
 use monitor::document::{Document, LoggedDocument};
 use monitor::rates::{ResponseCounts, start_of_minute};
 use monitor::snapshot::{RejectedClient, Snapshot};

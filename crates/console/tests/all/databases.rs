@@ -1,10 +1,10 @@
 //! Several databases in one terminal, from the models alone.
 
-use console::keys::key::{Chord, Key};
 use console::msg::SnapshotPollResult;
 use console::multi_database::MultiDatabaseConsole;
 use console::navigation::{ConsolePage, ScreenId};
 use console::{Effect, Msg, WriteMode};
+use controls::key::{Chord, Key};
 use monitor::snapshot::{DataWarning, OperatorAttentionLevel, Snapshot};
 use payments::money::{ExactOrCappedCount, Money, MoneyAtRisk};
 use payments::time::{Now, Seconds};

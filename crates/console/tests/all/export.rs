@@ -1,8 +1,11 @@
 //! Copying and exporting what is on screen.
 
 use console::Msg;
-use console::keys::key::{Chord, Key};
+use controls::key::{Chord, Key};
 use guard::saved_plan::BulkTaskProgress;
+use monitor::snapshot::Snapshot;
+use payments::ids::ProviderName;
+use reconcile::{LiveReconciliationStatus, LiveReconciliationSummary};
 
 use crate::support::console::Console;
 use crate::support::samples::{healthy, incident};
@@ -92,4 +95,21 @@ fn a_report_is_gathered_again_when_its_alarms_end() {
         console.poll(healthy());
     }
     assert_eq!(gathered(&console), 3);
+}
+
+#[test]
+fn a_report_is_gathered_again_when_the_first_comparison_ends() {
+    let comparing = |status| Snapshot {
+        live: vec![LiveReconciliationSummary::without_reconciliation(
+            ProviderName::new("stripe"),
+            status,
+        )],
+        ..incident()
+    };
+    let mut console = Console::showing(comparing(LiveReconciliationStatus::CatchingUp));
+    console
+        .keys("e")
+        .poll(comparing(LiveReconciliationStatus::Compared));
+    let effects = console.effects.iter();
+    assert_eq!(effects.filter(|name| name.starts_with("Report")).count(), 2);
 }

@@ -2,7 +2,7 @@
 
 use chrono::DateTime;
 use console::keys::input::*;
-use console::keys::key::{Chord, Key};
+use controls::key::{Chord, Key};
 use payments::time::Now;
 
 fn at(millis: i64) -> Now {

@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use console::keys::key::Chord;
-use console::keys::keymap::*;
+use controls::key::Chord;
+use controls::keymap::*;
 
 #[test]
 fn every_guarded_action_has_a_key_in_the_menu() {
@@ -11,7 +11,10 @@ fn every_guarded_action_has_a_key_in_the_menu() {
         let has_key = KEYMAP
             .iter()
             .any(|row| row.scope == KeyBindingScope::Menu && row.command == Command::Ask(*request));
-        assert!(has_key, "{request:?} needs a row in keys/keymap/table.rs");
+        assert!(
+            has_key,
+            "{request:?} needs a row in crates/controls/src/keymap/table.rs"
+        );
     }
 }
 
@@ -76,7 +79,7 @@ fn keys_that_belong_to_others_are_never_bound() {
             binding
                 .chords
                 .iter()
-                .all(|c| c.held != console::keys::key::KeyModifier::Alt)
+                .all(|c| c.held != controls::key::KeyModifier::Alt)
         );
     }
 }

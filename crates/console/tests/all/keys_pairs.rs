@@ -2,8 +2,8 @@
 //!
 //! The search is slow, so only `.ci/deep` runs it.
 
-use console::keys::key::{Chord, all_key_chords};
-use console::keys::keymap::KEYMAP;
+use controls::key::{Chord, all_key_chords};
+use controls::keymap::KEYMAP;
 
 use crate::support::console::Console;
 

@@ -2,9 +2,9 @@
 
 use console::dialog::Dialog;
 use console::dialog::steps::DialogPhase;
-use console::keys::key::{Chord, Key, all_key_chords};
 use console::texts::READ_ONLY_NOTICE;
 use console::{Msg, WriteMode, update};
+use controls::key::{Chord, Key, all_key_chords};
 use payments::time::Now;
 
 use crate::support::console::Console;

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use console::WriteMode;
 use guard::log::LogEntry;
-use guard::payment_state::PaymentState;
-use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
+use guard::standing::Standing;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Signal, SignalCount, Snapshot};
+use monitor::survey::Survey;
 use payments::answer::DatabaseQueryOutcome;
+use payments::balance::PaymentState;
 use payments::evidence::{
     AbsenceCertainty, ChargeStatusClass, Evidence, LookUpCalibrationResult, LookupOutcome,
 };
@@ -65,18 +66,9 @@ fn finding(kind: FindingKind, of: &Record) -> ReconciliationFinding {
     }
 }
 
-fn looked_up(number: u64, state: PaymentState, next: NextStep) -> PaymentLookupSummary {
+fn looked_up(number: u64, state: PaymentState, next: NextStep) -> Standing {
     let record = payment(number);
-    PaymentLookupSummary {
-        too_much: None,
-        in_group: None,
-        repeat: None,
-        id: record.id,
-        version: record.version,
-        at: ago(5),
-        state,
-        next,
-    }
+    Standing::new(record.id, record.version, ago(5), state, next)
 }
 
 fn details() -> ConsoleOnlySnapshotData {
@@ -140,7 +132,7 @@ fn bad_night() -> Snapshot {
             abandoned: 2,
             ..OpenPaymentCountsWithoutRisk::default()
         }),
-        survey: Some(Arc::new(BackgroundProviderLookups::new(vec![
+        survey: Some(Arc::new(Survey::new(vec![
             looked_up(
                 5,
                 PaymentState::Declined,
@@ -180,7 +172,7 @@ fn an_answer_outlasts_an_outage_and_shows_its_age() {
     assert!(!charged.outlasts(&looked_up(1, PaymentState::Refunded, NextStep::Wait)));
     assert!(!failed.outlasts(&failed));
 
-    let mut lookups = BackgroundProviderLookups::new(vec![charged]);
+    let mut lookups = Survey::new(vec![charged]);
     lookups.kept_since = Some(ago(420));
     let mut snapshot = bad_night();
     snapshot.survey = Some(Arc::new(lookups));
@@ -272,7 +264,7 @@ fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
     snapshot.live[0].findings.push(young.into());
     let adopt = NextStep::Resume(ResumeKind::Adopt);
     let lookups = vec![looked_up(7, PaymentState::Charged, adopt)];
-    snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(lookups)));
+    snapshot.survey = Some(Arc::new(Survey::new(lookups)));
     let lines = checklist_of(&Console::with(snapshot, "ascii", WriteMode::On));
     for line in [
         "1 charged but not recorded EUR 10.00 wait",
@@ -285,7 +277,7 @@ fn a_charged_payment_that_is_not_stuck_yet_is_not_promised_to_the_plan() {
 #[test]
 fn a_stored_lookup_that_has_become_too_old_does_not_take_a_payment_out_of_the_plan() {
     let mut snapshot = bad_night();
-    let background = PaymentLookupSummary {
+    let background = Standing {
         at: ago(500),
         ..looked_up(
             1,
@@ -293,7 +285,7 @@ fn a_stored_lookup_that_has_become_too_old_does_not_take_a_payment_out_of_the_pl
             NextStep::Resume(ResumeKind::Adopt),
         )
     };
-    snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(vec![background])));
+    snapshot.survey = Some(Arc::new(Survey::new(vec![background])));
     let mut console = Console::with(snapshot, "ascii", WriteMode::On);
     let before = checklist_of(&console);
 
@@ -321,7 +313,7 @@ fn a_stored_lookup_that_has_become_too_old_does_not_take_a_payment_out_of_the_pl
 fn a_finding_needs_nobody_while_its_lookup_says_to_wait() {
     let step_after = |lookups| {
         let mut snapshot = after_the_resume(&[(9, FindingKind::HoldLapsed)]);
-        snapshot.survey = Some(Arc::new(BackgroundProviderLookups::new(lookups)));
+        snapshot.survey = Some(Arc::new(Survey::new(lookups)));
         checklist_of(&Console::with(snapshot, "ascii", WriteMode::On)).remove(0)
     };
     assert_eq!(
@@ -487,7 +479,7 @@ fn a_rule_that_timed_out_does_not_take_the_headline_from_open_payments() {
 
 #[test]
 fn records_without_a_charge_are_planned_from_their_own_line() {
-    let uncharged = (1..=4).map(|number| PaymentLookupSummary {
+    let uncharged = (1..=4).map(|number| Standing {
         in_group: Some(UnchargedStep::LetRetry),
         ..looked_up(
             number,
@@ -497,9 +489,7 @@ fn records_without_a_charge_are_planned_from_their_own_line() {
     });
     let snapshot = Snapshot {
         live: Vec::new(),
-        survey: Some(Arc::new(BackgroundProviderLookups::new(
-            uncharged.collect(),
-        ))),
+        survey: Some(Arc::new(Survey::new(uncharged.collect()))),
         ..bad_night()
     };
     let mut console = Console::with(snapshot, "dark", WriteMode::On);

@@ -101,7 +101,7 @@ fn the_phrase_takes_no_paste_and_no_burst() {
     console.keys("<Enter>");
     assert_eq!(console.acts, 0);
     for c in PHRASE.chars() {
-        console.send(Msg::Key(console::keys::key::Chord::from_char(c)));
+        console.send(Msg::Key(controls::key::Chord::from_char(c)));
     }
     shows(&console, TYPED_TOO_FAST_NOTICE);
     console.keys("<Enter>");

@@ -15,7 +15,7 @@ use crate::support::samples::incident;
 fn leaving_while_something_was_sent_asks_first() {
     let mut console = hold_at_the_phrase();
     console.write(PHRASE);
-    console.key(console::keys::key::Key::Enter.into());
+    console.key(controls::key::Key::Enter.into());
     // The check is answered, the act is not.
     console.settle_reads();
     shows(&console, "SENT");

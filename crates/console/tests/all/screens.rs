@@ -3,8 +3,8 @@
 //! A file for each example: 80x24 with its styles, then wide. The main ones also in the other looks.
 //! After a wanted change: `INSTA_UPDATE=always cargo test -p unstuck-console`.
 
-use console::data::team::{ConsoleUserRole, TeamSettings};
 use console::{Msg, WriteMode};
+use controls::team::{ConsoleUserRole, TeamSettings};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
 use guard::saved_plan::PlanStepStatus;

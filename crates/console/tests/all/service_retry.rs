@@ -4,8 +4,8 @@
 
 use console::Msg;
 use console::data::ApproverConsoleAvailability;
-use console::keys::key::all_key_chords;
 use console::msg::SnapshotPollResult;
+use controls::key::all_key_chords;
 use guard::approval::{ResumeRequest, ResumeRequestState};
 use guard::log::Outcome;
 use monitor::snapshot::Snapshot;

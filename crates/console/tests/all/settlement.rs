@@ -231,7 +231,7 @@ fn without_act_the_payment_rows_stay_as_they_are_too() {
 fn y_copies_the_break_in_words_that_are_safe_to_paste() {
     let mut console = at_six(incident());
     console.keys("y");
-    let output = "rb_64 missing at acme-psp · ours EUR 128.00 · theirs - · since 2026-11-29 07:03:27Z · order ord_88064 · payment pay_5564 · settlement-2026-11-29.csv";
+    let output = "rb_64 missing · ours EUR 128.00 · theirs - · since 2026-11-29 07:03:27Z · provider acme-psp · order ord_88064 · payment pay_5564 · owner lee · report settlement-2026-11-29.csv";
     assert_eq!(console.copied, [output]);
     let mut hostile = at_six(with(hostile_breaks()));
     hostile.keys("Gy");

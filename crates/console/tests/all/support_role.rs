@@ -1,7 +1,7 @@
 //! What the console allows a support agent.
 
-use console::data::team::{ConsoleUserRole, TeamSettings};
-use console::keys::key::{Chord, all_key_chords};
+use controls::key::{Chord, all_key_chords};
+use controls::team::{ConsoleUserRole, TeamSettings};
 
 use crate::support::console::Console;
 

@@ -214,7 +214,7 @@ fn an_answer_to_an_older_search_is_dropped() {
     let mut console = with("dark", MockStore::telling("twice"), WriteMode::On);
     console.keys("7/ord_88213");
     let wish = |console: &mut Console| {
-        let chord = console::keys::key::Key::Enter.into();
+        let chord = controls::key::Key::Enter.into();
         console.send(Msg::Key(chord));
     };
     wish(&mut console);
@@ -659,7 +659,7 @@ fn an_address_with_one_order_is_answered_and_several_orders_are_one_row_each() {
 fn the_page_for_support_has_its_words_and_no_frame_around_the_reply() {
     let mut console = answered("dark", "deleted");
     shows(&console, "Cause");
-    console.model.data.setup.team.seat = console::data::team::ConsoleUserRole::Support;
+    console.model.data.setup.team.seat = controls::team::ConsoleUserRole::Support;
     shows(&console, "due USD 100.00");
     shows(&console, "customer paid USD 200.00");
     for technical in ["Cause", "captured less refunds", "TIMELINE", "│"] {
@@ -672,7 +672,7 @@ fn the_page_for_support_has_its_words_and_no_frame_around_the_reply() {
 fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
     let mut console = with("dark", MockStore::telling("twice"), WriteMode::Off);
     console.keys("2");
-    console.key(console::keys::key::Chord::from_char('v'));
+    console.key(controls::key::Chord::from_char('v'));
     assert!(
         console
             .model

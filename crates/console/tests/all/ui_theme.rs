@@ -3,7 +3,7 @@
 #![expect(clippy::disallowed_methods, reason = "a test lists the theme files")]
 #![expect(clippy::disallowed_types, reason = "these tests check the colours")]
 
-use console::ui::theme::*;
+use controls::theme::*;
 use ratatui::style::Color;
 
 #[test]

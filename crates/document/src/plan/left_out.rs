@@ -1,8 +1,8 @@
 //! The purchases that a plan leaves out, and why.
 
 use crate::{Count, Document, Text, Tone};
-use guard::payment_state::PaymentState;
 use guard::saved_plan::{ChargedLeftOut, PlanSummary, Subtotal};
+use payments::balance::PaymentState;
 
 /// Counts what is left out, by its state. A plan of an earlier release, or of one named payment, has only its
 /// exceptions.
@@ -13,13 +13,12 @@ pub(super) fn add(page: &mut Document, plan: &PlanSummary) {
     }
     page.add_heading("Not part of the plan");
     let mut add = |count, state: &str, money, unpaid| {
-        let exception = plan.exceptions.iter().find(|group| group.label() == state);
-        let step = if state == PaymentState::ChargedTwice.label() {
-            Some("refund one charge")
+        let hint = if state == PaymentState::ChargedTwice.label() {
+            "refund one charge".to_owned()
         } else if unpaid == count {
-            Some("unpaid, not at risk")
+            "unpaid, not at risk".to_owned()
         } else {
-            exception.map(Subtotal::step_label)
+            steps_of(plan, state)
         };
         let is_charged = [PaymentState::Charged, PaymentState::ChargedTwice]
             .map(PaymentState::label)
@@ -33,7 +32,7 @@ pub(super) fn add(page: &mut Document, plan: &PlanSummary) {
             count,
             label: Text::toned(tone, state),
             money,
-            hint: step.filter(|step| *step != state).unwrap_or("").into(),
+            hint: hint.into(),
         });
     };
     for line in purchases {
@@ -62,6 +61,18 @@ pub(super) fn add(page: &mut Document, plan: &PlanSummary) {
         page.add_remark(format!("In all, {all} purchases need attention{unpaid}."));
     }
     add_reasons(page, plan);
+}
+
+/// Payments in one state may need different steps, such as a debit that is overdue and one that is not.
+fn steps_of(plan: &PlanSummary, state: &str) -> String {
+    let mut groups: Vec<&Subtotal> = plan.exceptions.iter().collect();
+    groups.retain(|group| group.label() == state);
+    let step = groups.first().map(|group| group.step_label());
+    if groups.iter().any(|group| Some(group.step_label()) != step) {
+        let counted = |group: &&Subtotal| format!("{} {}", group.count, group.step_label());
+        return groups.iter().map(counted).collect::<Vec<_>>().join(", ");
+    }
+    step.filter(|step| *step != state).unwrap_or("").to_owned()
 }
 
 /// The examples are details, unless nothing else explains an empty plan.

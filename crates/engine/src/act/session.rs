@@ -19,9 +19,11 @@ use guard::server::DatabaseServerInfo;
 use monitor::store_error::StoreError;
 use payments::balance::is_offline_payment_method;
 use payments::evidence::Evidence;
-use payments::ids::{MAX_ID_CHARS, RecordId};
+use payments::ids::{MAX_ID_CHARS, PaymentId, RecordId};
+use payments::payment::PaymentStatus;
 use payments::policy::OperatorContext;
 use payments::record::Record;
+use payments::resume::ResumeKind;
 use store::RecordUse;
 use tokio::sync::{OnceCell, watch};
 use triage::search_term::SearchTerm;
@@ -231,7 +233,8 @@ impl OperatorSession {
         all
     }
 
-    /// A payment without a record goes by its own id, and loses that name when it gets a record.
+    /// A payment without a record goes by its own id. It loses that name when it gets a record, or when the application
+    /// replaces its row.
     pub(crate) async fn follow_new_link(
         &self,
         read: Result<RecordWithHistory, RecordProcessingError>,
@@ -246,20 +249,33 @@ impl OperatorSession {
             .store
             .search_payments(&SearchTerm::Id(id.key.to_string()))
             .await?;
-        let own: Vec<_> = found
+        let is_own = |payment: &PaymentId| payment.as_str() == id.key.as_str();
+        let mut own = found
             .iter()
-            .filter(|row| {
-                row.payment
-                    .as_ref()
-                    .is_some_and(|payment| payment.as_str() == id.key.as_str())
-            })
-            .collect();
-        match own.split_first() {
-            Some((first, others)) if others.iter().all(|other| other.id == first.id) => {
+            .filter(|row| row.payment.as_ref().is_some_and(is_own));
+        match own.next() {
+            Some(first) if own.all(|other| other.id == first.id) => {
                 self.read_record(&first.id).await
             }
-            Some(_) | None => read,
+            Some(_) => read,
+            None => self.read_row_of_decided_charge(id).await?.map_or(read, Ok),
         }
+    }
+
+    /// Returns the paid row that stores the charge with which this payment was to be marked as paid.
+    async fn read_row_of_decided_charge(
+        &self,
+        id: &RecordId,
+    ) -> Result<Option<RecordWithHistory>, StoreError> {
+        let decisions = self.store.decisions_of_record(id).await?;
+        let mut adopted = decisions
+            .iter()
+            .filter(|decision| decision.action == ResumeKind::Adopt);
+        let Some(charge) = adopted.find_map(|decision| decision.provider_ref.as_ref()) else {
+            return Ok(None);
+        };
+        let row = self.read_record(&RecordId::of_charge(charge)).await.ok();
+        Ok(row.filter(|row| row.detail.record.payment_status == Some(PaymentStatus::Succeeded)))
     }
 
     fn authorise_lookup(&self, record: &RecordWithHistory) -> Result<Armed, StepRefusal> {

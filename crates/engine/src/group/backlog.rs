@@ -7,11 +7,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use futures_util::future::{join, join_all};
-use guard::saved_plan::KnownFinding;
 use guard::uncharged::Chosen;
 use monitor::backlog::{
     MAX_BACKLOG_ROWS, UnresolvedPaymentBacklog, has_unknown_outcome, made_during_incident,
 };
+use monitor::incident::KnownFinding;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::DatabaseQueryOutcome;
@@ -22,6 +22,7 @@ use reconcile::is_live_reconciliation_rule;
 use reconcile::rule::RuleState;
 use store::in_one_message;
 
+use super::rest::Known;
 use super::{BulkProposals, PlanningJob};
 use crate::act::executor::LookupStorage;
 use crate::act::session::OperatorSession;
@@ -246,13 +247,16 @@ impl<'a> BacklogJob<'a> {
             findings = Some(comparison.findings);
         }
         self.notes.unpaid += self.planning.drop_without_step(&self.tentative);
-        let mut proposals = self.planning.into_proposals(findings).await;
+        let known = Known {
+            findings,
+            set_aside: self.set_aside,
+        };
+        let mut proposals = self.planning.into_proposals_beside(known).await;
         self.gaps.append(&mut proposals.gaps);
         proposals.gaps = self.gaps;
-        let session = self.session;
-        session
-            .count_attention(&mut proposals, self.set_aside)
-            .await;
+        if !proposals.gaps.is_empty() {
+            proposals.left_out.needing_attention = None;
+        }
         (proposals, self.notes)
     }
 }

@@ -1,11 +1,14 @@
 //! Reads many payments and looks them up, a batch at a time. Plans, approvals and reports all ask the provider through
 //! this job, so they share its readings, its progress and its stop.
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
 use guard::record_history::RecordWithHistory;
 use guard::saved_plan::BulkTaskProgress;
+use payments::balance::State;
+use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use store::RecordUse;
 
@@ -29,6 +32,8 @@ pub(crate) struct LookupJob<'a> {
     pub searches_other_purchases: bool,
     /// Whether a payment that has got a record since is followed to it, as a report needs.
     pub follows_new_links: bool,
+    /// The payments that a run has resumed. Its lookup is used again if it is fresh, and shows that nothing is left to do.
+    pub may_be_settled: HashSet<RecordId>,
     /// The payments that are still to be looked up.
     ids: Vec<RecordId>,
 }
@@ -49,6 +54,7 @@ impl<'a> LookupJob<'a> {
             at_once: LOOK_UP_BATCH_SIZE,
             searches_other_purchases: false,
             follows_new_links: false,
+            may_be_settled: HashSet::new(),
             ids: Vec::new(),
         }
     }
@@ -76,7 +82,11 @@ impl<'a> LookupJob<'a> {
         } else {
             Box::pin(session.read_records(&ids)).await
         };
-        let records = rows.iter().flatten().cloned().collect();
+        let unsettled = rows
+            .iter()
+            .flatten()
+            .filter(|row| self.settling_lookup(row).is_none());
+        let records = unsettled.cloned().collect();
         let mut answers =
             Box::pin(session.look_up_at_providers(records, self.storage, purpose)).await;
         Box::pin(session.repeat_for_tied_payments(&mut answers, self.storage, purpose)).await;
@@ -86,10 +96,32 @@ impl<'a> LookupJob<'a> {
         (session.progress).send_modify(|all| all.record_completed_batch(ids.len(), elapsed()));
         let mut answers = answers.into_iter();
         let with_answer = |(id, read): (RecordId, Result<RecordWithHistory, _>)| match read {
-            Ok(before) => Some((id, Ok((before, answers.next()?)))),
+            Ok(before) => {
+                let answer = match self.settling_lookup(&before) {
+                    Some(lookup) => Ok((before.clone(), lookup.clone())),
+                    None => answers.next()?,
+                };
+                Some((id, Ok((before, answer))))
+            }
             Err(why) => Some((id, Err(why))),
         };
         Some(ids.into_iter().zip(rows).filter_map(with_answer).collect())
+    }
+
+    fn settling_lookup<'r>(&self, record: &'r RecordWithHistory) -> Option<&'r Evidence> {
+        if !self.may_be_settled.contains(&record.detail.record.id) {
+            return None;
+        }
+        let lookup = record.newest_provider_look_up()?;
+        let is_fresh = self
+            .session
+            .context
+            .policy
+            .evidence_freshness
+            .after(lookup.started_at)
+            > record.at;
+        let is_clear = matches!(record.balance()?.state, State::Clear(_));
+        (is_fresh && is_clear && lookup.statement().is_none()).then_some(lookup)
     }
 }
 

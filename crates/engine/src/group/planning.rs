@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use guard::payment_state::PaymentState;
 use guard::record_history::RecordWithHistory;
-use guard::saved_plan::{KnownFinding, LeftOut, ProposedRecoveryStep, select_bulk_steps};
+use guard::saved_plan::{LeftOut, ProposedRecoveryStep, select_bulk_steps};
 use guard::uncharged::{Chosen, ProofWait};
 use monitor::store_error::StoreError;
+use payments::balance::PaymentState;
 use payments::evidence::{Evidence, Statement};
 use payments::ids::{ProviderName, RecordId};
 use payments::pool::StatementTable;
@@ -16,6 +16,7 @@ use payments::resume::{NamedStep, UnchargedStep};
 use payments::time::Seconds;
 
 use super::LookupJob;
+use super::rest::Known;
 use crate::act::executor::LookupStorage;
 use crate::act::pool::LookedUp;
 use crate::act::session::{OperatorSession, RecordLookupResult};
@@ -227,7 +228,7 @@ impl<'a> PlanningJob<'a> {
         self.proposals.retain(|proposal| {
             !ids.contains(&proposal.record.id)
                 || proposal.planned.is_some()
-                || proposal.state.is_some_and(PaymentState::is_charged)
+                || proposal.state().is_some_and(PaymentState::is_charged)
         });
         before - self.proposals.len()
     }
@@ -344,9 +345,10 @@ impl<'a> PlanningJob<'a> {
     /// Returns the proposed recovery step for a single payment that the operator has named, and messages if the payment
     /// could not be read or looked up. Unlike the steps of [`Self::into_proposals`], this step may be to let the
     /// service retry.
-    pub fn into_proposed_step_for_one_payment(
+    pub async fn into_proposed_step_for_one_payment(
         mut self,
     ) -> (Option<ProposedRecoveryStep>, Vec<String>) {
+        Box::pin(self.add_proposed_statements()).await;
         let proposal = self.proposals.pop();
         (
             proposal.map(ProposedRecoveryStep::showing_withheld_correction),
@@ -364,34 +366,25 @@ impl<'a> PlanningJob<'a> {
         }
     }
 
-    /// Returns the proposed steps. A retry is planned only if it was asked for. `compared` has the findings
-    /// of a comparison that was made for this plan.
-    pub async fn into_proposals(mut self, compared: Option<Vec<KnownFinding>>) -> BulkProposals {
+    /// Returns the steps of payments that the operator has chosen. A retry is planned only if it was asked for.
+    pub async fn into_proposals(self) -> BulkProposals {
+        let mut proposals = self.into_proposals_beside(Known::default()).await;
+        // Only a plan for all payments knows the size of the incident.
+        proposals.left_out.needing_attention = None;
+        proposals
+    }
+
+    pub(super) async fn into_proposals_beside(mut self, known: Known) -> BulkProposals {
         self.drop_charges_with_rows();
         Box::pin(self.add_proposed_statements()).await;
         let selection = select_bulk_steps(self.proposals, self.proving.map(|proving| proving.step));
-        let mut rowless = Vec::new();
-        let counting = async {
-            let findings = match compared {
-                Some(findings) => findings,
-                None => self.session.unplanned_saved_findings(&selection).await?,
-            };
-            for known in selection.uncovered(&findings) {
-                if !known.is_acknowledged && known.finding.record.is_none() {
-                    rowless.push(known.finding.clone());
-                }
-            }
-            self.session.left_out(&selection, &findings).await
-        };
-        let left_out = match Box::pin(counting).await {
-            Ok(counted) => counted,
-            Err(why) => {
-                self.gaps.push(format!(
-                    "NOT KNOWN: the charged payments that are left out could not be counted: {why}."
-                ));
-                LeftOut::default()
-            }
-        };
+        let rest = Box::pin(self.session.rest_of_incident(&selection, known)).await;
+        let (left_out, rowless) = rest.unwrap_or_else(|why| {
+            self.gaps.push(format!(
+                "NOT KNOWN: the charged payments that are left out could not be counted: {why}."
+            ));
+            Default::default()
+        });
         BulkProposals {
             steps: selection.steps,
             left_out,

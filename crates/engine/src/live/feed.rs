@@ -193,7 +193,6 @@ impl ReconciliationFeed {
             .map(|finding| &finding.charge)
             .collect();
         (snapshot.exported).retain(|finding| !live.contains(&finding.charge));
-        snapshot.price_by_charges();
         snapshot.count_purchases_at_risk();
         let published: Vec<_> = (self.subscriptions.iter())
             .map(|one| (one.database, one.published.borrow()))

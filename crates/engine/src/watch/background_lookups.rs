@@ -14,11 +14,12 @@ use crate::account::ProviderAccountContext;
 use crate::clock;
 use crate::lookup::look_up_idempotency_records;
 use crate::service_store::ServiceStore;
-use guard::payment_state::PaymentState;
-use monitor::backlog::{left_open_by_incident, made_during_incident};
-use monitor::cause::{unresolved_record_list_indexes, unresolved_records_by_index};
-use monitor::lookup_summary::{BackgroundProviderLookups, PaymentLookupSummary};
+use guard::standing::Standing;
+use monitor::backlog::made_during_incident;
+use monitor::incident::{FindingsByPurchase, Payment, Queue, Risk, Sources};
 use monitor::snapshot::{OperatorAttentionLevel, Snapshot};
+use monitor::survey::Survey;
+use payments::balance::PaymentState;
 use payments::evidence::{Evidence, LookUpCalibrationResult, LookupOutcome};
 use payments::finding::FindingKind;
 use payments::ids::{RecordId, Version};
@@ -48,7 +49,7 @@ const IDLE_SLEEP_DURATION: Duration = Duration::from_secs(5);
 /// the task's results.
 pub struct LookupTask {
     wanted: watch::Sender<Vec<Target>>,
-    results: watch::Receiver<Arc<BackgroundProviderLookups>>,
+    results: watch::Receiver<Arc<Survey>>,
     store: Arc<ServiceStore>,
 }
 
@@ -79,7 +80,7 @@ impl LookupTask {
         }
     }
 
-    pub(crate) fn subscribe_to_results(&self) -> watch::Receiver<Arc<BackgroundProviderLookups>> {
+    pub(crate) fn subscribe_to_results(&self) -> watch::Receiver<Arc<Survey>> {
         self.results.clone()
     }
 
@@ -90,9 +91,7 @@ impl LookupTask {
             .iter()
             .all(|one| one.status != LiveReconciliationStatus::NotStarted);
         if is_ready && self.store.current_operator_attention() != OperatorAttentionLevel::Distant {
-            let positions =
-                unresolved_record_list_indexes(snapshot, self.store.policy().stuck_after);
-            let mut open = unresolved_records_by_index(snapshot, &positions);
+            let mut open = snapshot.stuck_payments();
             open.extend(self.unpaid_of_incident(snapshot, &open));
             let open = targets(open, snapshot);
             self.wanted
@@ -106,9 +105,23 @@ impl LookupTask {
     fn unpaid_of_incident<'s>(&self, snapshot: &'s Snapshot, stuck: &[&Record]) -> Vec<&'s Record> {
         let set_aside = &snapshot.details.set_aside;
         let results = self.results.borrow();
-        let step_of = |record: &Record| Some(results.result_for_record(record)?.next);
+        let payment = |record| Payment {
+            record,
+            risk: Risk::SetAside,
+            standing: results.of_record(record).cloned(),
+        };
+        let sources = Sources {
+            payments: &Vec::from_iter(set_aside.iter().map(payment)),
+            findings: &FindingsByPurchase::default(),
+            order_model: snapshot.order_model,
+        };
         let mut unpaid = made_during_incident(set_aside, stuck, snapshot.db_now);
-        unpaid.extend(left_open_by_incident(&Vec::from_iter(set_aside), step_of));
+        let entries = set_aside.iter().zip(sources.entries());
+        unpaid.extend(
+            entries
+                .filter(|(_, entry)| entry.queue != Queue::Idle)
+                .map(|(record, _)| record),
+        );
         let mut seen = HashSet::new();
         unpaid.retain(|record| seen.insert(&record.id));
         unpaid
@@ -175,9 +188,9 @@ struct LookupWorker {
     store: Arc<ServiceStore>,
     providers: Vec<Arc<ProviderAccountContext>>,
     context: OperatorContext,
-    published: watch::Sender<Arc<BackgroundProviderLookups>>,
+    published: watch::Sender<Arc<Survey>>,
     /// The provider lookup result of each payment, with the time at which that payment is looked up again.
-    known: BTreeMap<RecordId, (Target, Option<PaymentLookupSummary>, Instant)>,
+    known: BTreeMap<RecordId, (Target, Option<Standing>, Instant)>,
     /// The first of each payment's passing answers in a row. Its age sets the delay, in place of the payment's.
     passing_since: HashMap<RecordId, Instant>,
     /// The time of each result that was kept because the newest lookup has failed.
@@ -267,9 +280,7 @@ impl LookupWorker {
         let mut results = BTreeMap::new();
         self.kept.retain(|id, _| !ids.contains(id));
         for record in records {
-            if let Some(mut result) =
-                PaymentLookupSummary::from_newest_lookup(&record, &self.context, record.at)
-            {
+            if let Some(mut result) = record.standing(&self.context, record.at) {
                 let is_unanswered = record.newest_provider_look_up().is_some_and(has_failed);
                 if is_unanswered
                     && let Some((_, Some(earlier), _)) = self.known.get(&result.id)
@@ -298,7 +309,7 @@ impl LookupWorker {
                     .is_none_or(|own| *own == result.version)
             });
             let (result, age) = result.map_or_else(
-                || (summary_with_unknown_state(target, now), Seconds(0)),
+                || (not_known(target, now), Seconds(0)),
                 |(result, age)| (Some(result), age),
             );
             let least = if result
@@ -322,14 +333,14 @@ impl LookupWorker {
             .known
             .values()
             .filter_map(|(_, result, _)| result.clone());
-        let mut lookups = BackgroundProviderLookups::new(all.collect());
+        let mut lookups = Survey::new(all.collect());
         lookups.kept_since = self.kept.values().min().copied();
         self.published.send_replace(Arc::new(lookups));
     }
 }
 
 /// Whether the money of a payment may move at any moment, without a change in its rows.
-fn awaits_refund_or_outcome(result: &PaymentLookupSummary) -> bool {
+fn awaits_refund_or_outcome(result: &Standing) -> bool {
     let has_money = result.state.is_charged() || result.state == PaymentState::Refunded;
     result.next == NextStep::Refund || (result.next == NextStep::Wait && has_money)
 }
@@ -351,15 +362,13 @@ fn has_failed(lookup: &Evidence) -> bool {
     )
 }
 
-fn summary_with_unknown_state(target: &Target, at: Instant) -> Option<PaymentLookupSummary> {
-    Some(PaymentLookupSummary {
-        too_much: None,
-        in_group: None,
-        repeat: None,
-        id: target.id.clone(),
-        version: target.version.clone()?,
+fn not_known(target: &Target, at: Instant) -> Option<Standing> {
+    let (id, version) = (target.id.clone(), target.version.clone()?);
+    Some(Standing::new(
+        id,
+        version,
         at,
-        state: PaymentState::NotKnown,
-        next: NextStep::LookUp,
-    })
+        PaymentState::NotKnown,
+        NextStep::LookUp,
+    ))
 }

@@ -34,9 +34,9 @@ use crate::account::ProviderAccountContext;
 use crate::live::{OpenPaymentsWithFindings, ReconciliationFeedWatcher};
 use crate::service_store::ServiceStore;
 use monitor::checking::FirstRead;
-use monitor::lookup_summary::BackgroundProviderLookups;
 use monitor::snapshot::{ConsoleOnlySnapshotData, Snapshot};
 use monitor::store_error::StoreError;
+use monitor::survey::Survey;
 use payments::policy::OperatorContext;
 use recent_payments::RecentPayments;
 use reconcile::PartialReconciliationPolicy;
@@ -79,7 +79,7 @@ pub(crate) struct BackgroundSourceWatcher {
     recent: watch::Receiver<Option<Arc<RecentPayments>>>,
     rules: watch::Receiver<()>,
     scans: watch::Receiver<()>,
-    lookups: Option<watch::Receiver<Arc<BackgroundProviderLookups>>>,
+    lookups: Option<watch::Receiver<Arc<Survey>>>,
     details: Option<watch::Receiver<Arc<ConsoleOnlySnapshotData>>>,
 }
 

@@ -5,15 +5,15 @@ mod command;
 mod file;
 mod report;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use payments::time::{self, Instant, Seconds};
 use pgconnect::EnvVarReader;
 use responses::HttpResponseCounts;
 use responses::follow::LogFollowError;
-use responses::prometheus::{PrometheusClient, PrometheusQuery, QueryError};
-use responses::tally::{LogOptions, UnusableLogError};
+use responses::prometheus::{PrometheusClient, QueryError};
+use responses::source::{ResponseCountSource, ResponseCountsConfig};
+use responses::tally::UnusableLogError;
 use secrecy::SecretString;
 use tokio::sync::watch;
 
@@ -22,53 +22,11 @@ use crate::clock;
 pub use command::CommandError;
 pub use report::{ResponseCountsReport, describe_recent_counts};
 
-/// The default time to wait for the first counts of HTTP responses. It is below the ten seconds after
-/// which monitoring systems usually give up.
-pub const DEFAULT_TIMEOUT: Seconds = Seconds(8);
-
 /// The pause between two Prometheus queries, and between two runs of a log command that exits.
 const SOURCE_POLL_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Response counts are treated as stale when their age exceeds the configured timeout by this much.
 const STALE_COUNTS_GRACE_PERIOD: Seconds = Seconds(30);
-
-/// The settings of the `[responses]` configuration section.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ResponseCountsConfig {
-    pub source: ResponseCountSource,
-    pub timeout: Seconds,
-}
-
-/// The log file, log command or Prometheus server from which HTTP responses are counted.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum ResponseCountSource {
-    File {
-        path: PathBuf,
-        options: LogOptions,
-    },
-    Command {
-        program: String,
-        arguments: Vec<String>,
-        options: LogOptions,
-    },
-    Prometheus {
-        query: PrometheusQuery,
-        /// The environment variable that holds a bearer token.
-        token_variable: Option<String>,
-    },
-}
-
-impl ResponseCountSource {
-    /// Returns the source's name for use in messages. A command's arguments are left out, because
-    /// they may contain secrets.
-    pub fn name(&self) -> String {
-        match self {
-            Self::File { path, .. } => format!("the log {}", path.display()),
-            Self::Command { program, .. } => format!("the log command {program}"),
-            Self::Prometheus { query, .. } => format!("Prometheus at {}", query.address),
-        }
-    }
-}
 
 /// The reason why no response counts are available. Each message is printed after the name of the
 /// log or server.

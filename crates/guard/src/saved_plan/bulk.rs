@@ -105,7 +105,7 @@ pub fn exclude_unbatchable_steps(
         }
     }
     for proposal in &mut *proposals {
-        if proposal.is_acknowledged && proposal.step.resume_kind().is_some() {
+        if proposal.is_acknowledged() && proposal.step.resume_kind().is_some() {
             let resume = CommandLine::resume(&proposal.record.id);
             proposal.exclude(format!("The purchase was acknowledged, so it may have been settled by hand. If not, plan it alone with {resume}"));
         } else if let Some(order) = proposal.order_to_mark_paid()

@@ -49,14 +49,15 @@ impl VerifiedPlanStepOutcome {
         }
     }
 
-    /// Judges a payment that the application has linked to a new record, under which the decision is not stored.
+    /// Judges a payment that the application has given a new name, under which the decision is not stored.
     pub fn of_relinked_payment(after: &RecordWithHistory) -> Self {
         let rows = RecordedPaidState::from_record_detail(&after.detail);
-        let text = format!(
-            "{} Your application has linked it to the record {}",
-            rows.describe(),
-            after.detail.record.id
-        );
+        let record = &after.detail.record;
+        let change = match (record.id.as_charge(), &record.payment) {
+            (Some(_), Some(row)) => format!("replaced its row with {row}"),
+            _ => format!("linked it to the record {}", record.id),
+        };
+        let text = format!("{} Your application has {change}", rows.describe());
         if rows.is_recorded_as_paid() {
             Self::Done(text)
         } else {

@@ -4,15 +4,15 @@ use super::{SavedPlanStep, UnwantedRetry};
 use crate::action::RequestedAction;
 use crate::advice::DecisionRequest;
 use crate::approval::{ApprovalProgress, ApprovalRequirement};
-use crate::payment_state::PaymentState;
 use crate::plan::{Plan, PlanAssumptions, plan_action};
 use crate::plan_line::PlanLine;
 use crate::record_history::{RecordWithHistory, UNSTORED_LOOK_UP_ID};
+use crate::standing::Standing;
 use crate::uncharged::Obstacle;
 use payments::application::{FinishViaAppInstruction, RecordedPaidState};
+use payments::balance::PaymentState;
 use payments::evidence::{Evidence, LookupOutcome, Statement};
 use payments::ids::{ProviderRef, Tenant};
-use payments::money::Money;
 use payments::next_step::NextStep;
 use payments::policy::OperatorContext;
 use payments::pool::Suggestion;
@@ -29,17 +29,14 @@ const STATEMENT_ADVICE: &str =
 
 /// The proposed recovery step for one idempotency record.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ProposedRecoveryStep {
     pub record: Record,
     /// The order code that customers quote.
     pub order_code: Option<String>,
     /// The tenant within which the order's id is unique.
     pub(super) order_tenant: Option<Tenant>,
-    /// What the provider lookup has shown about the payment's money.
-    pub state: Option<PaymentState>,
-    /// What the extra charges hold, if the purchase was charged twice.
-    pub too_much: Option<Money>,
+    /// It is `None` if the payment could not be looked up.
+    pub standing: Option<Standing>,
     pub step: NextStep,
     /// The correction that is refused only because corrections are off.
     pub withheld: Option<Correction>,
@@ -56,7 +53,6 @@ pub struct ProposedRecoveryStep {
     /// The recovery step as it is saved in the plan file, or `None` if it is not part of the plan.
     pub planned: Option<SavedPlanStep>,
     pub(super) progress: ApprovalProgress,
-    pub(super) is_acknowledged: bool,
     /// What has to be set up before anybody carries the planned step out.
     pub(super) missing_setup: Option<&'static str>,
     /// Whether it is left out only because the plan is for another step.
@@ -84,29 +80,16 @@ impl ProposedRecoveryStep {
     ) -> Self {
         let kept = lookup.kept_for_request();
         record.add_unstored_lookup(lookup);
-        let is_open = record.detail.record.status != RecordStatus::Done;
-        let is_unasked = is_open && !matches!(named, Some(NamedStep::Uncharged(_)));
-        let can_end_in_group = is_unasked && record.step_in_group(context, record.at).is_some();
-        let balance = if is_open { record.balance() } else { None };
-        let state = if can_end_in_group {
-            Some(PaymentState::NoCharge)
-        } else {
-            balance.as_ref().map(PaymentState::from_balance)
-        };
-        let is_left_to_statement = is_unasked
-            && !can_end_in_group
-            && record.is_left_to_statement(
-                record.next_step(context, record.at),
-                context,
-                record.at,
-            );
+        let standing = record.standing(context, record.at);
+        let is_left_to_statement = standing
+            .as_ref()
+            .is_some_and(|own| own.next == NextStep::State)
+            && !matches!(named, Some(NamedStep::Uncharged(_)));
         let rows = &record.detail.rows;
         let mut proposal = Self {
             order_code: rows.step_facts.order_code.clone(),
             order_tenant: rows.order.as_ref().and_then(|order| order.tenant.clone()),
-            state,
-            too_much: balance.and_then(|balance| balance.too_much()),
-            is_acknowledged: record.is_acknowledged(),
+            standing,
             unwanted_retry: UnwantedRetry::find(&record),
             after: (record.checked_statement()).map_or_default(|checked| checked.after.clone()),
             ..Self::from_record_with_history(record, named, context, now)
@@ -118,7 +101,7 @@ impl ProposedRecoveryStep {
         {
             step.lookup = Some(Box::new(kept));
         }
-        if is_left_to_statement && proposal.planned.is_none() {
+        if is_left_to_statement && proposal.planned.is_none() && !proposal.needs_statement {
             proposal.why = format!("{} {STATEMENT_ADVICE}", proposal.why);
             proposal.needs_statement = true;
         }
@@ -227,14 +210,12 @@ impl ProposedRecoveryStep {
             approval: ApprovalRequirement::No,
             order_code: None,
             order_tenant: None,
-            state: None,
-            too_much: None,
+            standing: None,
             instruction: None,
             awaits_payment: false,
             retry: None,
             planned: None,
             progress: ApprovalProgress::NotNeeded,
-            is_acknowledged: false,
             missing_setup: None,
             has_other_step: false,
             unwanted_retry: None,
@@ -279,6 +260,20 @@ impl ProposedRecoveryStep {
             assumptions: Some(plan.assumptions_and_guarantees().clone()),
             ..Self::unplanned(record.clone(), step, format!("{}.", promises.join("; ")))
         }
+    }
+
+    /// Returns what the lookup has shown about the money, unless the record is done.
+    pub fn state(&self) -> Option<PaymentState> {
+        if self.record.status == RecordStatus::Done {
+            return None;
+        }
+        self.standing.as_ref().map(|standing| standing.state)
+    }
+
+    pub fn is_acknowledged(&self) -> bool {
+        self.standing
+            .as_ref()
+            .is_some_and(|standing| standing.is_acknowledged)
     }
 
     pub fn suggest(&mut self, suggestion: Suggestion) {
@@ -345,11 +340,9 @@ impl ProposedRecoveryStep {
 
     pub(super) fn exclude(&mut self, why: String) {
         *self = Self {
-            is_acknowledged: self.is_acknowledged,
             unwanted_retry: self.unwanted_retry.take(),
             order_code: self.order_code.take(),
-            state: self.state,
-            too_much: self.too_much.take(),
+            standing: self.standing.take(),
             ..Self::unplanned(self.record.clone(), NextStep::Escalate, why)
         };
     }

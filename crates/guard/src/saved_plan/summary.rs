@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{LeftOut, ProposedRecoveryStep};
 use crate::approval::ApprovalRequirement;
-use crate::payment_state::PaymentState;
 use crate::plan::{PlanAssumptions, PlannedWrite, RetriedPurchase};
 use crate::plan_line::{PlanLine, planned_correction};
+use payments::balance::PaymentState;
 use payments::money::{Money, Totals};
 use payments::time::format_duration_for_prose;
 
@@ -261,7 +261,7 @@ impl PlanSummary {
                 }
             } else if let Some(subtotal) = Subtotal::add_payment(
                 &mut summary.exceptions,
-                (proposal.step.in_plan(), proposal.state),
+                (proposal.step.in_plan(), proposal.state()),
                 money,
             ) {
                 subtotal.with_other_step += usize::from(proposal.has_other_step);

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Deref;
 use std::sync::OnceLock;
 
-use super::{NextSteps, Subject};
-use crate::lookup_summary::PaymentLookupSummary;
+use super::Subject;
 use crate::snapshot::Snapshot;
-use guard::payment_state::PaymentState;
+use guard::standing::Standing;
+use payments::balance::PaymentState;
 use payments::finding::FindingKind;
 use payments::ids::RecordId;
 use payments::money::Money;
@@ -35,7 +35,7 @@ impl PurchaseFindings {
     /// Stands for the purchase in a list, if no open payment does.
     pub fn row(&self) -> &Record {
         self.row.get_or_init(|| {
-            let amounts = self.money().cloned();
+            let amounts = self.money().flatten().cloned();
             Box::new(Record {
                 money: amounts.reduce(|sum, more| sum.checked_add(&more).unwrap_or(sum)),
                 ..self.most_urgent.to_listed_record()
@@ -47,10 +47,26 @@ impl PurchaseFindings {
         Subject::of_finding(&self.most_urgent)
     }
 
-    pub(super) fn money(&self) -> impl Iterator<Item = &Money> {
+    /// Returns the money of each finding of the most urgent kind, as far as it is known.
+    pub(super) fn money(&self) -> impl Iterator<Item = Option<&Money>> {
         self.all()
             .filter(|finding| finding.kind == self.most_urgent.kind)
-            .filter_map(|finding| finding.money.as_ref())
+            .map(|finding| finding.money.as_ref())
+    }
+
+    pub(super) fn has_unrecorded_row(&self) -> bool {
+        self.all()
+            .any(|finding| finding.kind == FindingKind::NotRecorded && finding.record.is_some())
+    }
+
+    pub(super) fn unrecorded_money_of(&self, id: &RecordId) -> Option<Money> {
+        let mut unrecorded = self
+            .all()
+            .filter(|finding| finding.kind == FindingKind::NotRecorded);
+        unrecorded
+            .find(|finding| finding.record.as_ref() == Some(id))?
+            .money
+            .clone()
     }
 }
 
@@ -98,11 +114,9 @@ impl FindingsByPurchase {
     pub fn of_operation(&self, id: &RecordId) -> Option<&PurchaseFindings> {
         self.purchases.get(*self.positions.get(id)?)
     }
-}
 
-impl NextSteps for FindingsByPurchase {
     /// Infers what a lookup would show. The plan may still refuse the step.
-    fn newest_lookup(&self, record: &Record) -> Option<PaymentLookupSummary> {
+    pub fn standing_of(&self, record: &Record) -> Option<Standing> {
         let purchase = self.of_operation(&record.id)?;
         let is_twice = purchase.most_urgent.kind == FindingKind::ChargedTwice;
         let mut own = purchase
@@ -113,26 +127,23 @@ impl NextSteps for FindingsByPurchase {
         let next = if is_twice {
             NextStep::Refund
         } else if state == PaymentState::Charged
-            && finding.money == record.money
+            && (record.money.is_none() || finding.money == record.money)
             && own.next().is_none()
         {
             NextStep::Resume(ResumeKind::Adopt)
         } else {
             NextStep::LookUp
         };
-        Some(PaymentLookupSummary {
-            id: record.id.clone(),
-            version: record.version.clone(),
-            at: finding.at,
+        let mut standing = Standing::new(
+            record.id.clone(),
+            record.version.clone(),
+            finding.at,
             state,
             next,
-            in_group: None,
-            repeat: None,
-            too_much: if is_twice {
-                purchase.row().money.clone()
-            } else {
-                None
-            },
-        })
+        );
+        if is_twice {
+            standing.too_much.clone_from(&purchase.row().money);
+        }
+        Some(standing)
     }
 }

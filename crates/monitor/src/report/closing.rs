@@ -43,9 +43,9 @@ impl IncidentReport {
         &mut self,
         snapshot: &Snapshot,
         thresholds: &AlarmThresholds,
-        unresolved: &[Record],
+        unresolved: &[&Record],
     ) {
-        self.open_purchases = Incident::of_findings(snapshot);
+        self.open_purchases = Incident::of_snapshot(snapshot).findings_by_state();
         self.list_acknowledged_apart(snapshot);
         self.add_findings(snapshot, unresolved);
         self.mark_declined_checkouts(snapshot);
@@ -140,7 +140,7 @@ impl IncidentReport {
         }
     }
 
-    fn add_findings(&mut self, snapshot: &Snapshot, unresolved: &[Record]) {
+    fn add_findings(&mut self, snapshot: &Snapshot, unresolved: &[&Record]) {
         let owing: BTreeSet<&RecordId> = self.refunds.iter().map(|owed| &owed.id).collect();
         let mut open: BTreeSet<RecordId> = self
             .open_payments()

@@ -4,14 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use guard::action::LoggedAction;
-use guard::payment_state::PaymentState;
 use guard::saved_plan::PlanId;
 use payments::balance::State;
 use payments::money::{Money, Totals};
-use payments::record::UnownedCharges;
 use payments::time::{age, format_duration_for_prose, format_timestamp};
 
-use super::purchases::Attention;
+use super::fates::Attention;
 use super::{
     AffectedPaymentOutcome, AffectedPurchase, IncidentReport, is_resume_attempt,
     widen_period_by_margin,
@@ -71,7 +69,7 @@ impl IncidentReport {
         }
         let mut purchases = self.purchases();
         purchases.retain(|purchase| purchase.owes_refund || purchase.payment.keeps_incident_open());
-        drop_possible_repeats(&mut purchases);
+        purchases.retain(|purchase| purchase.attention != Attention::PossibleRepeat);
         let refunds = self.refunds.iter().map(|owed| Some(&owed.money));
         let problems = self.problems.iter().map(|_| None);
         let open = [
@@ -104,19 +102,7 @@ fn purchases_with(report: &IncidentReport, attention: Attention) -> Vec<Affected
 }
 
 fn needing_attention(report: &IncidentReport) -> Vec<AffectedPurchase<'_>> {
-    let mut purchases = purchases_with(report, Attention::Needed);
-    drop_possible_repeats(&mut purchases);
-    purchases
-}
-
-/// Leaves out each open payment that a listed charge without a row may have paid.
-fn drop_possible_repeats(purchases: &mut Vec<AffectedPurchase<'_>>) {
-    let mut unowned = UnownedCharges::default();
-    for purchase in &*purchases {
-        unowned.note(&purchase.payment.record);
-    }
-    let not_known = AffectedPaymentOutcome::Open(PaymentState::NotKnown);
-    purchases.retain(|open| open.outcome != not_known || !unowned.take_for(&open.payment.record));
+    purchases_with(report, Attention::Needed)
 }
 
 fn what_happened(report: &IncidentReport) -> String {
@@ -132,7 +118,7 @@ fn what_happened(report: &IncidentReport) -> String {
     if !purchases.is_empty() {
         sentences.push(describe_fates(&purchases));
     }
-    if let repeats @ 1.. = purchases_with(report, Attention::Needed).len() - purchases.len() {
+    if let repeats @ 1.. = purchases_with(report, Attention::PossibleRepeat).len() {
         sentences.push(format!(
             "That leaves out {}, which a charge without a row may have paid.",
             count(repeats, "open payment")
@@ -468,9 +454,9 @@ fn join_present(parts: impl IntoIterator<Item = Option<String>>) -> String {
 #[cfg(test)]
 mod tests {
     use guard::log::LogEntry;
-    use guard::payment_state::PaymentState;
     use payments::answer::DatabaseQueryOutcome;
     use payments::balance::Basis;
+    use payments::balance::PaymentState;
     use payments::ids::{LogId, OrderId, ProviderRef, RecordId};
     use payments::money::ExactOrCappedCount;
     use payments::names::PaymentDisplayInfo;
@@ -480,9 +466,9 @@ mod tests {
     use payments::samples::{sample_now, seconds_before_sample_now, stuck_record_detail};
 
     use super::*;
+    use crate::incident::Risk;
     use crate::report::{
-        AffectedPayment, ListedAs, PurchaseId, RefundOwed, RefundedCharge, SeenCauses,
-        group_operator_actions,
+        AffectedPayment, ListedAs, RefundOwed, RefundedCharge, SeenCauses, group_operator_actions,
     };
     use crate::snapshot::{ChangeEvent, Signal, SignalCount, Snapshot};
 
@@ -496,14 +482,15 @@ mod tests {
                 created_at: seconds_before_sample_now(seconds_ago),
                 ..stuck_record_detail().record
             },
-            purchase: PurchaseId::Payment(RecordId::new("shop", name)),
+            standing: None,
             names: PaymentDisplayInfo::default(),
             outcome: AffectedPaymentOutcome::Open(PaymentState::Charged),
             state: State::NotRecorded,
             next: None,
             resumed_with: None,
             kept: Totals::default(),
-            is_set_aside: false,
+            risk: Risk::AtRisk,
+            is_to_be_ended: false,
             is_acknowledged: false,
             listed_as: ListedAs::Affected,
         }
@@ -595,12 +582,17 @@ mod tests {
 
         report.payments.push(AffectedPayment {
             outcome: AffectedPaymentOutcome::Open(PaymentState::Declined),
-            is_set_aside: true,
+            risk: Risk::SetAside,
             ..stuck("d", 1_900, Money::new(1, "EUR"))
         });
         assert_eq!(
             report.summary().open,
             "Closed. Not counted as open: 1 unfinished payment without a charge."
+        );
+        report.payments[3].is_to_be_ended = true;
+        assert_eq!(
+            report.summary().open,
+            "NOT CLOSED: 1 purchase open or not confirmed (EUR 0.01)."
         );
     }
 
@@ -633,7 +625,7 @@ mod tests {
         let mut report = resumed();
         report.payments.truncate(2);
         for payment in &mut report.payments {
-            payment.purchase = PurchaseId::Payment(RecordId::new("shop", "a"));
+            payment.record.order = Some(OrderId::new("a"));
             payment.outcome = AffectedPaymentOutcome::NotPaid;
             payment.kept = [Money::new(1_000, "EUR")].into_iter().collect();
             payment.resumed_with = None;

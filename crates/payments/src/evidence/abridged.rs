@@ -1,6 +1,7 @@
 //! What a lookup holds in a shop with few prices, where the whole incident's charges fit every payment.
 //!
-//! It holds a few of each kind, because a single one keeps a payment from being failed. Only a `none` needs them all.
+//! It holds a few of each kind, because a single one keeps a payment from being failed. Only a `none` needs them all,
+//! which is a person's statement that the payment was not charged: any charge that was left out could contradict it.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -13,8 +14,9 @@ use crate::query::{ProviderLookUpQuery, TimeWindow};
 
 const KEPT_OF_EACH_KIND: usize = 5;
 
-/// `pool_obstacle` in `queries/install/pool.sql` writes no `none` on a lookup with this step.
-const STEP_NAME: &str = "further charges";
+/// The step that says that such a charge was left out. `pool_obstacle` in `queries/install/pool.sql` writes no `none` on a
+/// lookup that has it.
+const STEP_THAT_BLOCKS_NONE: &str = "further charges";
 
 /// The charges of one list that nothing ties to any row, oldest first. The lookups of a batch share it.
 #[derive(Debug, PartialEq, Eq)]
@@ -114,7 +116,7 @@ impl Evidence {
         }
         let name = match in_the_way {
             0 => "the other charges of this price",
-            _ => STEP_NAME,
+            _ => STEP_THAT_BLOCKS_NONE,
         };
         self.steps.push(LookupTraceEntry {
             asked: LookupSubject::described(name),
@@ -142,7 +144,7 @@ impl Evidence {
         if let LookupOutcome::Found { observed, .. } = &mut abridged.outcome {
             *observed = kept.into_iter().cloned().collect();
         }
-        abridged.note_step(STEP_NAME, describe_left_out(left_out));
+        abridged.note_step(STEP_THAT_BLOCKS_NONE, describe_left_out(left_out));
         Cow::Owned(abridged)
     }
 

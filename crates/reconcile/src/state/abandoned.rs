@@ -109,6 +109,13 @@ impl ReconciliationState {
                 && one.made_at() < scope.comparison_window(now).from
                 && !self.tracked.contains_key(one.id())
         };
+        // The recovery table asks for a person after the same time.
+        let is_on_its_way = |one: &TrackedCharge| {
+            one.charge.class == ChargeStatusClass::Pending
+                && scope
+                    .escalate_after
+                    .is_none_or(|limit| now <= limit.after(one.made_at()))
+        };
         let mut open = HarmlessOpenPaymentCriteria {
             unpaid_ids: self
                 .resolved
@@ -157,7 +164,7 @@ impl ReconciliationState {
             let payments = one.may_pay.iter().cloned();
             match &one.purchase {
                 Some(purchase) if purchase.database_index() != database => {}
-                Some(_) if one.charge.class == ChargeStatusClass::Pending || one.is_awaited => {
+                Some(_) if is_on_its_way(one) || one.is_awaited => {
                     open.processing.extend(payments);
                 }
                 Some(_) if one.is_acknowledged(acknowledged) => {

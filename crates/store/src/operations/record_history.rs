@@ -327,6 +327,22 @@ impl PgStore {
         Ok(records)
     }
 
+    /// Reads the decisions of the last day about a record, newest first. The record need not exist any more.
+    pub async fn decisions_of_record(
+        &self,
+        id: &RecordId,
+    ) -> Result<Vec<ResumeRequest>, StoreError> {
+        let given = approval_parameters(id);
+        match self
+            .run_interactive_query(NamedQuery::Requests, &given)
+            .await
+        {
+            // Without the schema, nothing can have been decided.
+            Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
+            read => Ok(read?.0),
+        }
+    }
+
     /// Reads only the requests for approval of these records, in their order.
     pub async fn approvals_of_records(
         &self,

@@ -406,7 +406,9 @@ fn wait(data: &ConsoleData, list: &Incident) -> Option<SuggestedAction> {
         .with_step(|step| step == NextStep::Wait)
         .filter(|(key, _)| key.subject.is_charged())
         .flat_map(|(_, line)| &line.ids);
-    let what = if misses_webhooks && waiting.any(|id| !data.is_left_to_service(id)) {
+    let what = if misses_webhooks
+        && waiting.any(|id| data.desk().is_some_and(|desk| !desk.is_left_to_service(id)))
+    {
         "repair the webhook endpoint, so that Stripe's retries arrive"
     } else if list.count(|step| step == NextStep::Wait) > 0 {
         "wait: unstuck keeps checking the payments that are not final"

@@ -11,7 +11,7 @@ use crate::ui::{Span, StyleRole, tone_role};
 use document::record::key_time_left;
 use document::request::Standing;
 use guard::approval::{ResumeRequest, ResumeRequestState, WAITING_FOR_SERVICE};
-use guard::payment_state::PaymentState;
+use payments::balance::PaymentState;
 use payments::ids::RecordId;
 use payments::next_step::NextStep;
 use payments::record::{Record, ServiceError};

@@ -3,17 +3,17 @@
 use ratatui::layout::Rect;
 
 use super::SettlementScreenState;
-use super::summary::{break_severity_marker, describe_break_kind};
+use super::summary::break_severity_marker;
 use super::weigh::{
-    BREAK_AGE_BUCKETS, OVERDUE_BREAK_AGE, break_start_time, count_breaks_by_age,
-    format_matched_line_percentage, total_settlement_discrepancies,
+    BREAK_AGE_BUCKETS, OVERDUE_BREAK_AGE, count_breaks_by_age, format_matched_line_percentage,
+    total_settlement_discrepancies,
 };
 use crate::data::ConsoleData;
 use crate::screen::records::SortDirection;
 use crate::ui::widgets::rows::{self, styled_span};
 use crate::ui::widgets::table::Column;
 use crate::ui::{Canvas, Line, Span, StyleRole};
-use payments::money::Totals;
+use document::settlement::{describe_break_kind, describe_settlement_totals};
 use payments::time::{Instant, Now, age, format_duration, format_hh_mm_dated_unless_today};
 use reconcile::settlement::{BreakKind, LoadedSettlementReport, Reconciliation, SettlementBreak};
 use safetext::glyphs::Charset;
@@ -101,7 +101,7 @@ fn breaks_summary_line(all: &Reconciliation, at: Instant) -> Line {
         None if lines == 0 => "No lines to match.".to_owned(),
         None => format!("Matched NOT KNOWN: {fit} of {lines} lines is impossible"),
     };
-    let Some(oldest) = all.breaks.iter().map(break_start_time).min() else {
+    let Some(oldest) = all.breaks.iter().map(SettlementBreak::began_at).min() else {
         return if fit == lines {
             Line::new(StyleRole::Good, "ok No breaks.").append_plain(format!("  {share}"))
         } else {
@@ -138,27 +138,6 @@ pub fn no_open_breaks_line(all: &Reconciliation) -> Line {
         Line::new(StyleRole::Unknown, " ? ")
             .append_plain("The unmatched lines have since been settled, or are not listed here.")
     }
-}
-
-/// Describes a settlement report's totals in each currency, and whether they equal the totals that it states.
-pub fn describe_settlement_totals(report: &LoadedSettlementReport) -> String {
-    let or_none = |totals: &Totals| {
-        if totals.is_empty() {
-            "none".to_owned()
-        } else {
-            totals.to_string()
-        }
-    };
-    let stated = match &report.stated {
-        None => "the report states no total".to_owned(),
-        Some(stated) if *stated == report.theirs => "report total agrees".to_owned(),
-        Some(stated) => format!("but the report states {}", or_none(stated)),
-    };
-    format!(
-        "Theirs {} · ours {} · {stated}",
-        or_none(&report.theirs),
-        or_none(&report.ours)
-    )
 }
 
 fn filter_and_sort_line(
@@ -224,7 +203,7 @@ fn break_kind_row_cells(all: &Reconciliation, kind: BreakKind, at: Instant) -> V
         break_severity_marker(kind)
     };
     let oldest = breaks_of_kind(all, kind)
-        .map(break_start_time)
+        .map(SettlementBreak::began_at)
         .min()
         .map_or_else(|| "-".to_owned(), |when| format_duration(age(when, at)));
     let money = total_settlement_discrepancies(breaks_of_kind(all, kind));
@@ -285,15 +264,9 @@ pub fn settlement_report_list_lines(all: &Reconciliation, at: Instant) -> Vec<Li
             StyleRole::Dim,
             format!("   {} · {} lines · {share}", report.provider, report.lines),
         ));
-        if let (Some(from), Some(to)) = (report.from, report.to) {
-            lines.push(Line::new(
-                StyleRole::Dim,
-                format!(
-                    "   {} to {}",
-                    format_hh_mm_dated_unless_today(from, at),
-                    format_hh_mm_dated_unless_today(to, at)
-                ),
-            ));
+        if let Some((from, to)) = report.from.zip(report.to) {
+            let [from, to] = [from, to].map(|time| format_hh_mm_dated_unless_today(time, at));
+            lines.push(Line::new(StyleRole::Dim, format!("   {from} to {to}")));
         }
         lines.push(Line::new(
             StyleRole::Dim,

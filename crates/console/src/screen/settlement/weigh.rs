@@ -17,12 +17,6 @@ pub const BREAK_AGE_BUCKETS: [(Seconds, &str); 4] = [
     (Seconds(48 * 3_600), ">48h"),
 ];
 
-/// Returns the start of a break: the time the money moved, if known. A time after the break was
-/// first seen comes from a wrong clock, and must not make the break look new for ever.
-pub fn break_start_time(one: &SettlementBreak) -> Instant {
-    one.at.map_or(one.first_seen, |at| at.min(one.first_seen))
-}
-
 /// Counts the breaks in each of [`BREAK_AGE_BUCKETS`].
 pub fn count_breaks_by_age(
     breaks: &[SettlementBreak],
@@ -30,7 +24,7 @@ pub fn count_breaks_by_age(
 ) -> [usize; BREAK_AGE_BUCKETS.len()] {
     let mut counts = [0; BREAK_AGE_BUCKETS.len()];
     for one in breaks {
-        let old = age(break_start_time(one), at);
+        let old = age(one.began_at(), at);
         let place = BREAK_AGE_BUCKETS
             .iter()
             .rposition(|(from, _)| old >= *from)
@@ -120,8 +114,8 @@ pub fn compare_breaks_by_urgency(
     b: &SettlementBreak,
 ) -> Ordering {
     let by_age = || {
-        break_start_time(a)
-            .cmp(&break_start_time(b))
+        a.began_at()
+            .cmp(&b.began_at())
             .then_with(|| a.number.cmp(&b.number))
     };
     match sort {

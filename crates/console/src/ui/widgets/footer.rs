@@ -3,13 +3,7 @@
 use ratatui::layout::Rect;
 
 use crate::ui::{Canvas, Line, StyleRole};
-
-/// A hint in the footer, which names a keyboard key and says in a word or two what the key does.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyHint {
-    pub key: String,
-    pub does: &'static str,
-}
+use controls::keymap::KeyHint;
 
 /// Draws as many whole key hints as fit in the footer. The help key is never dropped.
 pub fn draw_key_hints(canvas: &mut Canvas<'_>, area: Rect, hints: &[KeyHint]) {

@@ -133,7 +133,7 @@ fn a_yes_takes_no_paste_and_no_burst() {
     console.send(Msg::Paste(yes()));
     shows(&console, PASTE_DISABLED_NOTICE);
     for c in yes().chars() {
-        console.send(Msg::Key(console::keys::key::Chord::from_char(c)));
+        console.send(Msg::Key(controls::key::Chord::from_char(c)));
     }
     shows(&console, TYPED_TOO_FAST_NOTICE);
     console.keys("<Enter>");

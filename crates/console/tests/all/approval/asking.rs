@@ -123,7 +123,7 @@ fn a_console_that_is_reopened_after_the_approval_says_so_and_says_running() {
         .keys("<Enter>")
         .write(bulk::PHRASE)
         .shows("Enter starts the plan");
-    console.key(console::keys::key::Key::Enter.into());
+    console.key(controls::key::Key::Enter.into());
     console.shows("RUNNING").shows_not("SENDING THE REQUEST");
     console.settle();
     assert_eq!(console.changes().len(), 3);
@@ -392,14 +392,14 @@ fn approved_to_retry() -> Console {
 fn an_approved_retry_starts_only_with_an_enter_that_follows_its_page() {
     for key in super::keys() {
         let mut console = approved_to_retry();
-        console.send(Msg::Key(console::keys::key::Key::Enter.into()));
+        console.send(Msg::Key(controls::key::Key::Enter.into()));
         console.wait(5);
         console.poll_now();
         console.settle();
         assert!(console.changes().is_empty());
         console.key(key);
         console.settle();
-        let starts = key == console::keys::key::Key::Enter.into();
+        let starts = key == controls::key::Key::Enter.into();
         assert_eq!(console.changes().len(), usize::from(starts), "{key}");
     }
 }

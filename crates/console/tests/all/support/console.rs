@@ -8,9 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::TimeDelta;
-use console::data::team::TeamSettings;
 use console::effect::{BulkPaymentTask, DialogRunNumber, Effect};
-use console::keys::key::{Chord, Key};
 use console::msg::{
     BulkTaskResponse, OperatorActionResult, PaymentLookUpResult, PlanDialogResponse, ReportDraft,
     ReportStatus, SnapshotPollResult,
@@ -18,6 +16,8 @@ use console::msg::{
 use console::navigation::ScreenId;
 use console::tab::Screen;
 use console::{ConsoleSettings, Model, Msg, WriteMode, update};
+use controls::key::{Chord, Key};
+use controls::team::TeamSettings;
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
 use guard::record_history::RecordWithHistory;

@@ -112,7 +112,7 @@ pub fn setup(look: Appearance, acting: WriteMode) -> ConsoleSettings {
         poll_every: Seconds(2),
         second: ApproverConsoleAvailability::None,
         practice: PracticeDrillCatalogue::default(),
-        team: console::data::team::TeamSettings::default(),
+        team: controls::team::TeamSettings::default(),
         normals: BTreeMap::from([
             ("stuck".into(), 2),
             ("409".into(), 5),

@@ -16,8 +16,8 @@ use crate::act::executor::FinalProviderCheck;
 use crate::act::session::RecordProcessingError;
 use crate::clock;
 
-const ROW_IS_GONE: &str = "the payment's row is gone, so the decision has ended. Your application has either recorded \
-    the charge in a new row or refunded it. Look the order up with unstuck triage";
+const ROW_IS_GONE: &str = "the payment's row is gone, so the decision has ended. No paid row stores its charge, which \
+    your application may have refunded. Look the order up with unstuck triage";
 
 impl<'a> ApplyPlanJob<'a> {
     /// Returns the result of a resume step that an earlier run carried out.

@@ -22,6 +22,7 @@ impl BatchLookup<'_> {
         mut charges: Vec<ObservedCharge>,
         mut payments: Vec<&mut OwnCharges<'_>>,
     ) {
+        // Whose a charge is does not depend on who asks. Its key is read only for a payment that needs one, though.
         let subjects = payments.iter().map(|found| &found.subject);
         let Some(subject) = subjects.max_by_key(|subject| subject.own.needs_request_key) else {
             return;

@@ -72,6 +72,8 @@ impl BatchLookup<'_> {
     ) -> Vec<OrderCharges<'q>> {
         let is_translated = self.links.has_link_for_column(ChargeLinkColumn::OrderCode)
             || self.links.has_link_for_column(ChargeLinkColumn::Reference);
+        // A charge that the row itself stores needs no query, unless its order code or reference has to be translated.
+        // A charge without a row stands for its own row, so what it stores proves nothing.
         let is_doubtful = |found: &&mut OrderCharges<'_>| {
             let stored = found.subject.own.provider_ref.as_ref();
             let mut charges = found.evidence.charges().iter();

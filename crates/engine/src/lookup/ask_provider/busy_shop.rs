@@ -30,6 +30,7 @@ impl BatchLookup<'_> {
         let mut periods =
             merge_touching_windows(attempts.map(|window| window.with_provider_margins(settle)));
         periods.reverse();
+        // Without a count no period is busy, so the payments are listed as in any shop.
         let counts = self.store.count_paid_payments(&periods).await;
         let busy = (periods.into_iter().zip(counts.unwrap_or_default()))
             .filter(|(_, sales)| *sales > provider.most_charges_listed_for_lookup());
@@ -40,6 +41,8 @@ impl BatchLookup<'_> {
         }
     }
 
+    /// Searches for the payments of the busy periods. A search may lack the newest charges, so those are listed beside
+    /// it, from `backlog_start` on. The next batch uses the same counts and start if the search has settled anything.
     pub(super) async fn search_busy_times<'q>(
         &mut self,
         subjects: &[Subject<'q>],

@@ -1,6 +1,6 @@
 //! Asks the provider about each payment by its ids, and for the charges from the time of its attempts.
 //!
-//! That hour is listed even where saved evidence covers it. Its list also shows checkouts that can still be paid, and the
+//! That time is listed even where saved evidence covers it. Its list also shows checkouts that can still be paid, and the
 //! payer, which is never saved.
 
 use std::sync::Arc;
@@ -157,7 +157,7 @@ impl BatchLookup<'_> {
     }
 
     /// A plan authorises nothing, so it neither searches for the charges of an order whose whole life is listed, nor lists
-    /// them again.
+    /// them again. The proof has to hold up to now, and not only up to an earlier time.
     fn may_rely_on_list(&self, subject: &Subject<'_>) -> bool {
         let request = self.proof_request(subject, None, ChargeListingOrigin::Saved);
         let proof = self.known.prove_all_charges_seen(&request);

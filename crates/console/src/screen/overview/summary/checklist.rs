@@ -4,11 +4,11 @@ use super::super::OverviewLinkTarget;
 use super::super::next_step::is_plan_under_way;
 use super::SummaryBuilder;
 use crate::data::ConsoleData;
-use crate::data::open_payments::OverviewPaymentGroup;
+use crate::data::incident::OverviewPaymentGroup;
 use crate::ui::{Line, StyleRole};
-use guard::payment_state::PaymentState;
-use monitor::incident::{Incident, LineKey, Purchases, Queue, Subject};
+use monitor::incident::{Incident, LineKey, Purchases, Queue, Subject, Weight};
 use monitor::snapshot::Snapshot;
+use payments::balance::PaymentState;
 use payments::next_step::NextStep;
 
 /// The columns that a line needs besides its count, its state and its money.
@@ -61,7 +61,11 @@ impl SummaryBuilder {
         };
         let counts = set_aside.nonzero_counts_with_labels();
         let counted: u64 = counts.map(|(count, _)| count).sum();
-        let shown = u64::try_from(list.without_risk).unwrap_or(u64::MAX);
+        let listed = snapshot.details.set_aside.iter();
+        let shown = listed
+            .filter(|record| list.covers(Some(&record.id), None))
+            .count();
+        let shown = u64::try_from(shown).unwrap_or(u64::MAX);
         let sentence = match counted.saturating_sub(shown) {
             0 => None,
             rest if counted == set_aside.abandoned => {
@@ -86,10 +90,16 @@ impl SummaryBuilder {
 
 /// Says why the lines add up to more than the headline.
 fn beyond_headline(list: &Incident) -> Option<Line> {
-    let which = match (list.unpaid_checkouts, list.further_payments) {
+    let [unpaid, further, repeats] = [
+        Weight::NotAtRisk,
+        Weight::FurtherPayment,
+        Weight::PossibleRepeat,
+    ]
+    .map(|weight| list.count_weighed_as(weight));
+    let which = match (unpaid, further) {
         _ if list.needing_attention() == 0 => return None,
-        (unpaid, further) if list.possible_repeats > 0 => {
-            let count = unpaid + further + list.possible_repeats;
+        _ if repeats > 0 => {
+            let count = unpaid + further + repeats;
             format!("{count} of these may be unpaid or listed twice")
         }
         (0, 0) => return None,
@@ -178,6 +188,6 @@ fn style(subject: Subject) -> StyleRole {
             StyleRole::Unknown
         }
         Subject::Finding(_) => StyleRole::Caution,
-        Subject::Payment(_) => StyleRole::Normal,
+        Subject::Payment(_) | Subject::Finished => StyleRole::Normal,
     }
 }

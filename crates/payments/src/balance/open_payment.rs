@@ -2,10 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::record_history::RecordWithHistory;
-use payments::balance::{Balance, Charged, DoubtKind, Entry, OpenEnd, Owner, Role, State};
-use payments::evidence::ChargeStatusClass;
-use payments::finding::FindingKind;
+use super::{Balance, Charged, DoubtKind, Entry, OpenEnd, Owner, Role, State};
+use crate::evidence::ChargeStatusClass;
+use crate::finding::FindingKind;
 
 /// What has happened to the money of an open payment. The most urgent state comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -51,6 +50,14 @@ impl PaymentState {
         matches!(self, Self::Charged | Self::ChargedTwice)
     }
 
+    /// Whether the payment is known to have taken no money, which also happens on days without an incident.
+    pub fn is_unpaid(self) -> bool {
+        matches!(
+            self,
+            Self::Declined | Self::InCheckout | Self::Abandoned | Self::NoCharge
+        )
+    }
+
     /// Returns the state of an open payment that follows from a mismatch found by live reconciliation, or `None` if
     /// this kind of mismatch implies no state.
     pub fn from_finding_kind(kind: FindingKind) -> Option<Self> {
@@ -61,11 +68,6 @@ impl PaymentState {
         ]
         .into_iter()
         .find_map(|(known, state)| (known == kind).then_some(state))
-    }
-
-    /// Words the balance of a payment by its newest lookup. Returns `None` if the payment was never looked up.
-    pub fn from_newest_look_up(record: &RecordWithHistory) -> Option<Self> {
-        record.balance().as_ref().map(Self::from_balance)
     }
 
     /// Words a balance whose first row is the open payment.
@@ -118,93 +120,5 @@ impl PaymentState {
             | State::Stuck
             | State::Clear(_) => Self::NotKnown,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use payments::samples::{
-        charge_of_sample_payment, paid_sibling_payment, sample_lookup_with_charges,
-        stuck_record_detail,
-    };
-
-    use payments::evidence::ObservedCharge;
-
-    use super::*;
-    use crate::samples::sample_record_with_look_ups;
-
-    fn payment_state_for_charges(
-        charges: Vec<ObservedCharge>,
-        paid_by: Option<&str>,
-    ) -> PaymentState {
-        let mut detail = stuck_record_detail();
-        detail
-            .siblings
-            .extend(paid_by.map(|id| paid_sibling_payment("pay_other", id)));
-        PaymentState::from_newest_look_up(&sample_record_with_look_ups(
-            detail,
-            vec![sample_lookup_with_charges(5, charges)],
-        ))
-        .unwrap()
-    }
-
-    #[test]
-    fn payment_is_charged_twice_only_if_provider_has_two_charges() {
-        let charge = |id| charge_of_sample_payment(id, ChargeStatusClass::Succeeded);
-        assert_eq!(
-            payment_state_for_charges(vec![charge("ch_1")], None),
-            PaymentState::Charged
-        );
-        assert_eq!(
-            payment_state_for_charges(vec![charge("ch_1")], Some("ch_1")),
-            PaymentState::NotKnown
-        );
-        assert_eq!(
-            payment_state_for_charges(vec![charge("ch_1")], Some("ch_2")),
-            PaymentState::NotKnown
-        );
-        assert_eq!(
-            payment_state_for_charges(vec![charge("ch_1"), charge("ch_2")], Some("ch_2")),
-            PaymentState::ChargedTwice
-        );
-    }
-
-    #[test]
-    fn an_authorisation_is_held() {
-        assert_eq!(
-            payment_state_for_charges(
-                vec![charge_of_sample_payment(
-                    "ch_1",
-                    ChargeStatusClass::Authorised
-                )],
-                None
-            ),
-            PaymentState::Held
-        );
-    }
-
-    #[test]
-    fn only_a_full_refund_counts_as_refunded() {
-        let mut charge = charge_of_sample_payment("ch_1", ChargeStatusClass::Reversed);
-        charge.money.captured = Some(charge.money.amount);
-        charge.money.refunded = Some(charge.money.amount);
-        assert_eq!(
-            payment_state_for_charges(vec![charge.clone()], None),
-            PaymentState::Refunded
-        );
-        charge.money.refunded = Some(1);
-        assert_eq!(
-            payment_state_for_charges(vec![charge.clone()], None),
-            PaymentState::Charged
-        );
-        charge.money.refunded = None;
-        charge
-            .details
-            .caveats
-            .push("The amount is not shown.".to_owned());
-        assert_eq!(
-            payment_state_for_charges(vec![charge], None),
-            PaymentState::NotKnown
-        );
     }
 }

@@ -1,10 +1,10 @@
 //! The rows of the key table.
 
-use super::super::key::{Chord, Key};
 use super::{
     AppCommand, Binding, Command, KeyBindingScope, Motion, PlanDialogCommand, ReplayCommand,
     RowCommand, SupportCaseCommand,
 };
+use crate::key::{Chord, Key};
 use guard::action::RequestedAction;
 
 const fn key_binding(

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::keys::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
-use crate::keys::own::CustomKeyBinding;
+use crate::keymap::{AppCommand, Command, RowCommand, SupportCaseCommand};
+use crate::own_keys::CustomKeyBinding;
 use guard::action::RequestedAction;
 use payments::record::Record;
 use payments::time::{Instant, Seconds};
@@ -26,6 +26,14 @@ pub struct TeamSettings {
     pub rehearsal: Option<String>,
 }
 
+/// Whether the console may make changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WriteMode {
+    /// The console was started with `--act`, so it may make changes.
+    On,
+    Off,
+}
+
 /// The role of the person for whom a console is opened.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum ConsoleUserRole {
@@ -37,7 +45,7 @@ pub enum ConsoleUserRole {
 }
 
 impl ConsoleUserRole {
-    pub(crate) fn allows_command(self, command: Command) -> bool {
+    pub fn allows_command(self, command: Command) -> bool {
         self == Self::OnCall
             || matches!(
                 command,

@@ -1,8 +1,8 @@
 //! Custom keys for navigation, from `[keys]`. They work in addition to the built-in keys, and never
 //! in a dialog.
 
-use super::key::{Chord, Key, all_key_chords};
-use super::keymap::{KEYMAP, KeyBindingScope};
+use crate::key::{Chord, Key, all_key_chords};
+use crate::keymap::{KEYMAP, KeyBindingScope};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]

@@ -6,8 +6,7 @@
 
 use std::fmt::Write as _;
 
-use super::key::Chord;
-use crate::ui::widgets::footer::KeyHint;
+use crate::key::Chord;
 
 mod commands;
 mod table;
@@ -16,6 +15,13 @@ pub use commands::{
     AppCommand, Command, Motion, PlanDialogCommand, ReplayCommand, RowCommand, SupportCaseCommand,
 };
 pub use table::KEYMAP;
+
+/// A hint in the footer, which names a keyboard key and says in a word or two what the key does.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeyHint {
+    pub key: String,
+    pub does: &'static str,
+}
 
 /// The part of the console in which a key binding applies. Bindings of inner scopes override those of outer ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, strum::VariantArray)]
@@ -82,7 +88,7 @@ impl KeyBindingScope {
     pub const ALL: &'static [Self] = <Self as strum::VariantArray>::VARIANTS;
 
     /// Whether letters are typed as text in this scope.
-    pub(crate) fn accepts_text_input(self) -> bool {
+    pub fn accepts_text_input(self) -> bool {
         matches!(
             self,
             Self::Line
@@ -156,7 +162,7 @@ pub fn command_for_key(scopes: &[KeyBindingScope], chord: Chord) -> Option<Comma
 
 /// Returns the display name of the first key that is bound to `command` in `scope`, or an empty string if there is
 /// none.
-pub(crate) fn key_label(scope: KeyBindingScope, command: Command) -> String {
+pub fn key_label(scope: KeyBindingScope, command: Command) -> String {
     let binding = KEYMAP
         .iter()
         .find(|b| b.scope == scope && b.command == command);
@@ -193,7 +199,7 @@ pub fn footer_hints(scopes: &[KeyBindingScope], works: impl Fn(Command) -> bool)
 }
 
 /// Returns the printed names of all keys of a binding, separated by spaces.
-pub(crate) fn binding_key_labels(binding: &Binding) -> String {
+pub fn binding_key_labels(binding: &Binding) -> String {
     binding
         .chords
         .iter()

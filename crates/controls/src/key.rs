@@ -68,7 +68,7 @@ impl Chord {
     }
 
     /// Returns the character that this key types into a field.
-    pub(crate) fn typed_char(self) -> Option<char> {
+    pub fn typed_char(self) -> Option<char> {
         match (self.key, self.held) {
             (Key::Char(c), KeyModifier::Nothing) => Some(c),
             _ => None,

@@ -30,11 +30,11 @@ pub enum Background {
 
 /// The name and text of every built-in theme.
 pub const BUILT_IN_THEMES: &[(&str, &str)] = &[
-    ("ansi", include_str!("../../../../themes/ansi.toml")),
-    (DEFAULT_THEME, include_str!("../../../../themes/dark.toml")),
-    ("light", include_str!("../../../../themes/light.toml")),
-    ("mono", include_str!("../../../../themes/mono.toml")),
-    ("neutral", include_str!("../../../../themes/neutral.toml")),
+    ("ansi", include_str!("../../../themes/ansi.toml")),
+    (DEFAULT_THEME, include_str!("../../../themes/dark.toml")),
+    ("light", include_str!("../../../themes/light.toml")),
+    ("mono", include_str!("../../../themes/mono.toml")),
+    ("neutral", include_str!("../../../themes/neutral.toml")),
 ];
 
 /// The purpose of a piece of text on the screen, such as a heading or a warning. The theme gives each role a style.
@@ -123,7 +123,7 @@ impl StyleRole {
 
     /// Returns the variant of this style role that is used in a badge, or the role itself if it has none.
     #[must_use]
-    pub(crate) fn badge_variant(self) -> Self {
+    pub fn badge_variant(self) -> Self {
         let badges = [
             (Self::Critical, Self::BadgeCritical),
             (Self::Caution, Self::BadgeCaution),
@@ -382,7 +382,7 @@ impl Theme {
         &self.name
     }
 
-    pub(crate) fn has_colour(&self, role: StyleRole) -> bool {
+    pub fn has_colour(&self, role: StyleRole) -> bool {
         self.style(role).fg.is_some()
     }
 
@@ -396,7 +396,7 @@ impl Theme {
         clippy::disallowed_methods,
         reason = "a recording shows the colours that were recorded"
     )]
-    pub(crate) fn terminal_recording_cell_style(&self, cell: &vt100::Cell) -> Style {
+    pub fn terminal_recording_cell_style(&self, cell: &vt100::Cell) -> Style {
         let colour = |seen: vt100::Color| match seen {
             _ if self.name == "mono" => Color::Reset,
             vt100::Color::Default => Color::Reset,

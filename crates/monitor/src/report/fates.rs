@@ -1,53 +1,15 @@
-//! Joins the affected payments of one order, because people count purchases and write to each customer once.
+//! Says what became of each purchase of the list, because people count purchases and write to each customer once.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use guard::payment_state::PaymentState;
-use payments::balance::{ReadRow, State};
-use payments::ids::{OrderId, RecordId, Tenant};
+use payments::balance::{PaymentState, State};
+use payments::ids::RecordId;
 use payments::money::Totals;
-use payments::record::{OrderStatusCategory, RecordDetail};
+use payments::record::Record;
 use payments::resume::ResumeKind;
-use payments::terms::OrderPaymentModel;
 
 use super::{AffectedPayment, AffectedPaymentOutcome, IncidentReport, ListedAs};
-
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum PurchaseId {
-    Order {
-        id: OrderId,
-        tenant: Option<Tenant>,
-        /// Tells apart the customers who share an order id.
-        buyer: Option<u32>,
-    },
-    /// The payment has no order, or is one of several that its order may have, such as a renewal.
-    Payment(RecordId),
-}
-
-impl PurchaseId {
-    pub fn of(detail: &RecordDetail) -> Self {
-        let record = &detail.record;
-        let Some(order) = record.order.clone() else {
-            return Self::Payment(record.id.clone());
-        };
-        // An order that the database lacks may be shared by strangers.
-        let is_unknown = detail.rows.is_rowless_charge
-            && detail.siblings.is_empty()
-            && (detail.rows.order.as_ref())
-                .is_none_or(|order| order.standing == OrderStatusCategory::Missing);
-        if is_unknown || detail.mapping.orders == OrderPaymentModel::PaidSeveralTimes {
-            return Self::Payment(record.id.clone());
-        }
-        let own = ReadRow::of_operation(detail).stored;
-        Self::Order {
-            id: order,
-            tenant: own
-                .tenant
-                .or_else(|| detail.rows.order.as_ref()?.tenant.clone()),
-            buyer: own.books.buyer,
-        }
-    }
-}
+use crate::incident::{Entry, FindingsByPurchase, Payment, Queue, Risk, Sources, Weight};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Attention {
@@ -57,6 +19,8 @@ pub(super) enum Attention {
     DeclinedAndMarkedFailed,
     /// Its double charge had been refunded before any check saw it.
     OverWhenFound,
+    /// A listed charge without a row may have paid it, and counts in its place.
+    PossibleRepeat,
     Needed,
 }
 
@@ -74,21 +38,67 @@ pub struct AffectedPurchase<'r> {
 }
 
 impl IncidentReport {
+    /// Returns an entry for each payment. `usual` is an unpaid checkout from outside the incident, if the shop has one.
+    fn entries(&self, usual: Option<&Record>) -> Vec<Entry> {
+        let mut payments: Vec<Payment<'_>> = Vec::new();
+        for AffectedPayment {
+            record,
+            risk,
+            standing,
+            ..
+        } in &self.payments
+        {
+            payments.push(Payment {
+                record,
+                risk: *risk,
+                standing: standing.clone(),
+            });
+        }
+        payments.extend(usual.map(|record| Payment {
+            record,
+            risk: Risk::SetAside,
+            standing: None,
+        }));
+        // The report's lookups are newer than any finding.
+        let (findings, order_model) = (&FindingsByPurchase::default(), self.order_model);
+        Sources {
+            payments: &payments,
+            findings,
+            order_model,
+        }
+        .entries()
+    }
+
+    /// Lets the unpaid checkouts for which the list has no step stay open. `usual` is the oldest that was not looked up.
+    pub fn leave_idle_checkouts(&mut self, usual: Option<&Record>) {
+        let entries = self.entries(usual);
+        for (payment, entry) in self.payments.iter_mut().zip(entries) {
+            payment.is_to_be_ended &= entry.queue != Queue::Idle;
+        }
+    }
+
     /// Returns the purchases, the oldest first.
     pub fn purchases(&self) -> Vec<AffectedPurchase<'_>> {
-        let mut by_id: BTreeMap<&PurchaseId, Vec<&AffectedPayment>> = BTreeMap::new();
-        for payment in &self.payments {
-            by_id.entry(&payment.purchase).or_default().push(payment);
+        let mut by_number: BTreeMap<usize, (Vec<&AffectedPayment>, Weight)> = BTreeMap::new();
+        for (payment, entry) in self.payments.iter().zip(self.entries(None)) {
+            let (payments, _) = by_number
+                .entry(entry.purchase)
+                .or_insert((Vec::new(), entry.weight));
+            payments.push(payment);
         }
-        let mut all: Vec<_> = by_id
-            .into_values()
-            .filter_map(|payments| self.purchase(payments))
+        let purchases = by_number.into_values();
+        let mut all: Vec<_> = purchases
+            .filter_map(|(payments, weight)| self.purchase(payments, weight))
             .collect();
         all.sort_by_key(|purchase| purchase.payment.record.created_at);
         all
     }
 
-    fn purchase<'r>(&self, payments: Vec<&'r AffectedPayment>) -> Option<AffectedPurchase<'r>> {
+    fn purchase<'r>(
+        &self,
+        payments: Vec<&'r AffectedPayment>,
+        weight: Weight,
+    ) -> Option<AffectedPurchase<'r>> {
         let payment = payments.iter().copied().max_by_key(|payment| {
             (
                 payment.keeps_incident_open(),
@@ -109,7 +119,11 @@ impl IncidentReport {
                 .filter_map(|refund| refund.money.clone())
                 .collect(),
             owes_refund: self.refunds.iter().any(|owed| is_own(&owed.id)),
-            attention: payments.iter().map(|payment| payment.attention()).max()?,
+            attention: if weight == Weight::PossibleRepeat {
+                Attention::PossibleRepeat
+            } else {
+                payments.iter().map(|payment| payment.attention()).max()?
+            },
             payments,
         })
     }
@@ -176,7 +190,7 @@ impl AffectedPayment {
     }
 
     fn attention(&self) -> Attention {
-        if self.is_set_aside && self.outcome.is_open_and_uncharged() {
+        if self.risk == Risk::SetAside && self.outcome.is_open_and_uncharged() {
             Attention::UnpaidCheckout
         } else if self.listed_as == ListedAs::DeclinedAndMarkedFailed {
             Attention::DeclinedAndMarkedFailed
