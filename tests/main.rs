@@ -21,6 +21,7 @@ mod main {
     mod no_deletion;
     mod obedient;
     mod own_rules;
+    mod payers;
     mod postgres;
     mod presets;
     mod providers;

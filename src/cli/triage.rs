@@ -302,7 +302,7 @@ fn verdict_json(
         "cause": is.cause,
         "note": is.note,
         "charges": is.charges,
-        "unattributed": case.unattributed.iter().filter_map(Charge::id).collect::<Vec<_>>(),
+        "unattributed": case.unattributed_to_show().filter_map(Charge::id).collect::<Vec<_>>(),
         "lookup": case.lookup,
         "next": SupportNextStep::from(is.next),
         "application_steps": ::triage::inquiry::application_recovery_instructions(case, is),

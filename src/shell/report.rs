@@ -357,8 +357,8 @@ pub(crate) fn incident_report_json(report: &IncidentReport) -> Value {
         .open_payments()
         .map(|payment| affected_payment_json(payment, &mut masks))
         .collect();
-    // A look-alike is among the open payments too, but earlier scripts read it only here.
-    let problems = [report.problems.as_slice(), &report.look_alikes].concat();
+    // Such a violation is among the open payments too, but earlier scripts read it only here.
+    let problems = [report.problems.as_slice(), &report.listed_violations].concat();
     let acknowledged: Value = report
         .acknowledged
         .iter()

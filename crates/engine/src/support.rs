@@ -4,4 +4,5 @@ pub mod customer_search;
 pub mod find_charge;
 pub mod inquiry;
 pub mod payer;
+mod payers_charges;
 pub mod refunds;

@@ -31,6 +31,9 @@ pub struct Standing {
     /// What the extra charge holds, if the purchase was charged twice. It may differ from the payment's amount.
     pub too_much: Option<Money>,
     pub is_acknowledged: bool,
+    /// Who paid, if the charge has no row that says so.
+    #[serde(skip)]
+    pub payer: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +93,7 @@ impl Standing {
             repeat: None,
             too_much: None,
             is_acknowledged: false,
+            payer: None,
         }
     }
 
@@ -115,6 +119,7 @@ impl RecordWithHistory {
             purchase: Some(PurchaseId::of(&self.detail)),
             too_much: balance.too_much(),
             is_acknowledged: self.is_acknowledged(),
+            payer: self.payer_without_row().map(str::to_owned),
             ..Standing::new(
                 record.id.clone(),
                 record.version.clone(),
@@ -136,6 +141,12 @@ impl RecordWithHistory {
         }
         standing.repeat = self.explain_other_purchase(context, at);
         Some(standing)
+    }
+
+    fn payer_without_row(&self) -> Option<&str> {
+        let id = self.detail.record.id.as_charge()?;
+        let mut charges = self.newest_provider_look_up()?.charges().iter();
+        charges.find(|charge| charge.is_known_by_id(&id))?.payer()
     }
 }
 

@@ -21,6 +21,7 @@ use payments::resume::ResumeKind;
 use payments::terms::OrderPaymentModel;
 use payments::time::{Instant, Seconds};
 use reconcile::ReconciliationFinding;
+use reconcile::rule::LOOK_ALIKE_RULE_ID;
 
 use crate::alarm::{Alarm, RecoveringRate};
 use crate::cause::{Cause, RecordsWithSameCause, group_records_by_cause};
@@ -146,10 +147,27 @@ pub enum ListedAs {
     Affected,
     /// Its payer had paid the same amount shortly before, so that a person has to ask if both were wanted.
     LookAlike,
+    /// Its order has several paid rows, and no provider can say what was charged.
+    PaidTwice,
     /// Its double charge had been refunded before any check saw it.
     RefundedDouble,
     /// It was declined and raised no alarm, and a plan has marked it as failed along with the others.
     DeclinedAndMarkedFailed,
+}
+
+impl ListedAs {
+    /// Returns how the payments that violate a rule are listed, if they are.
+    pub fn for_rule(id: &str) -> Option<Self> {
+        match id {
+            LOOK_ALIKE_RULE_ID => Some(Self::LookAlike),
+            "I1" => Some(Self::PaidTwice),
+            _ => None,
+        }
+    }
+
+    fn violates_rule(self) -> bool {
+        matches!(self, Self::LookAlike | Self::PaidTwice)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -187,7 +205,7 @@ impl AffectedPayment {
     /// than the comparison.
     pub fn keeps_incident_open(&self) -> bool {
         if self.record.status == RecordStatus::Done {
-            return self.listed_as == ListedAs::LookAlike
+            return self.listed_as.violates_rule()
                 || (self.outcome == AffectedPaymentOutcome::Disagrees && !self.is_acknowledged);
         }
         if self.risk == Risk::AtRisk {
@@ -245,8 +263,8 @@ pub struct IncidentReport {
     /// The problems that are not already listed in the fields `payments` and `refunds`. Any such problem keeps the
     /// incident open.
     pub problems: Vec<String>,
-    /// The violations that `payments` has as look-alikes. Scripts read them among the problems.
-    pub look_alikes: Vec<String>,
+    /// The violations that `payments` has too. Scripts read them among the problems.
+    pub listed_violations: Vec<String>,
     /// What is open outside the period that the user gave. It does not keep the report open.
     pub outside: Vec<String>,
     /// The findings of the period that a person has acknowledged. They do not keep the incident open.
@@ -282,7 +300,7 @@ impl IncidentReport {
             refunds: Vec::new(),
             refunded: Vec::new(),
             problems: Vec::new(),
-            look_alikes: Vec::new(),
+            listed_violations: Vec::new(),
             outside: Vec::new(),
             acknowledged: Vec::new(),
             limits: Vec::new(),

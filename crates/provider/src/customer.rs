@@ -66,6 +66,12 @@ impl HttpProvider {
         self.can_list_charges_by_time() && objects.any(|object| !object.fields.email.is_empty())
     }
 
+    /// Whether any of the provider's charges show the last digits of a card.
+    pub fn shows_card_digits(&self) -> bool {
+        let mut objects = self.declared.objects.iter();
+        objects.any(|object| !object.fields.last4.is_empty())
+    }
+
     /// Asks a list that tells capitals from small letters: for the address as it was typed, and in small letters.
     async fn list_ids(
         &self,

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::verdict::{ChargedOnceNote, Confidence, DoubleChargeVerdict};
 use crate::zone::ShopTimeZone;
 use payments::balance::{ReadRow, RecordState, UnpaidAttemptState};
+use payments::evidence::ObservedCharge;
 use payments::evidence::{AppliedStatement, LookUpCalibrationResult};
 use payments::ids::{Key, OrderId, PaymentId, ProviderName, ProviderRef, RecordId, Scope};
 use payments::money::Money;
@@ -112,6 +113,8 @@ pub struct PayerCharges {
     pub charges: Vec<Charge>,
     /// The later ones among `charges` that no payment row stores, and that name no order.
     pub without_row: Vec<ProviderRef>,
+    /// If the case is about a charge without a row or an order, the paid rows of its address and amount within a day.
+    pub recorded_alike: Vec<PaymentId>,
     /// The reason why the list could not be read.
     pub unanswered: Option<String>,
 }
@@ -378,6 +381,28 @@ impl SupportCase {
             && self.payments.iter().flatten().any(|row| {
                 row.coverage == Some(ProviderNotQueryableReason::NoAdapter) && may_be(&row.provider)
             })
+    }
+
+    /// Returns the charges without an id whose payer is this customer, or is not known.
+    pub fn unattributed_to_show(&self) -> impl Iterator<Item = &Charge> {
+        self.unattributed
+            .iter()
+            .filter(|charge| !self.is_of_other_person(charge))
+    }
+
+    /// An address says less than a card or a customer's id, so it hides a charge and has no weight in the verdict.
+    fn is_of_other_person(&self, charge: &Charge) -> bool {
+        let address =
+            |charge: &ObservedCharge| charge.details.email.as_deref().map(str::to_lowercase);
+        let seen = &charge.observed;
+        let differs = |own: &Charge| {
+            let addresses = address(&own.observed).zip(address(seen));
+            addresses.is_some_and(|(own, other)| own != other)
+                && !own.observed.has_same_payer_as(seen)
+        };
+        let own = self.charges.as_deref().unwrap_or_default();
+        charge.other_payer
+            || (!own.is_empty() && !seen.details.mentions_order && own.iter().all(differs))
     }
 
     /// Returns the payments that the case shows, and then those of other scopes.

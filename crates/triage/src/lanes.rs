@@ -419,7 +419,7 @@ fn charge_time_on_timeline(case: &SupportCase, row: &Charge) -> Option<Instant> 
 
 fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry {
     let observed = &row.observed;
-    let class = observed.class.display_label();
+    let class = observed.status().display_label();
     let key = match observed.provider_key.as_ref().map(ProviderKey::as_str) {
         Some("") => ", sent without a key".to_owned(),
         Some(key) => format!(", key {key}"),
@@ -429,7 +429,7 @@ fn charge_timeline_entry(case: &SupportCase, row: &Charge) -> CaseTimelineEntry 
     let back =
         back.map_or_default(|back| label_with_amount(", refunded", row.money_of(Some(back))));
     // Show the captured amount, which may be less than the requested one.
-    let moved = observed.class.has_ever_moved_money();
+    let moved = observed.status().has_ever_moved_money();
     let requested = row.money_of(row.amount());
     let what = match (observed.money.captured).filter(|taken| moved && Some(*taken) != row.amount())
     {

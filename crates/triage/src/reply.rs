@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::case::{Charge, RecommendedRecoveryStep, SupportCase};
-use crate::verdict::{
-    Awaited, ChargedOnceNote, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict,
-};
-use payments::evidence::{OrderChargeSearchCoverage, RefundState};
+use crate::case::{Charge, SupportCase};
+use crate::verdict::{Awaited, Confidence, DoubleChargeVerdict, LooseEnd, SupportCaseVerdict};
+use payments::evidence::RefundState;
 use payments::ids::ProviderRef;
 use payments::money::{Money, Totals};
 use payments::next_step::NextStep;
@@ -14,18 +12,19 @@ use payments::time::Instant;
 
 mod frame;
 mod language;
+mod table;
 
 use frame::Frame;
 use language::{CustomerReplyKind, ReplyValues};
 pub use language::{ReplyLanguage, ReplyLanguages};
 
-/// Returns the reply to the customer as one paragraph. It names no id but the order's number, and promises nothing.
+/// Returns the reply to the customer as one paragraph. It names no id but the order's number, and promises no refund.
 pub fn customer_reply_text(
     case: &SupportCase,
     triage: &SupportCaseVerdict,
     language: &ReplyLanguage,
 ) -> String {
-    let message = language.kind_or_stand_in(choose_reply_kind(case, triage));
+    let message = language.kind_or_stand_in(table::choose(case, triage));
     let account = render_account(message, case, triage, language);
     language.put_in_frame(&account, &Frame::new(message, triage))
 }
@@ -56,7 +55,12 @@ fn render_account(
     } else {
         amount_for_reply(case, triage)
     };
-    let amount = amount.filter(has_known_minor_units);
+    // What a partial refund has left is on no statement, so a text that does not explain the refund names no amount.
+    let hides_refund =
+        message == CustomerReplyKind::Found && !partial_refunds(case, triage).is_empty();
+    let amount = amount.filter(|amount| {
+        has_known_minor_units(amount) && triage.confidence != Confidence::Low && !hides_refund
+    });
     let format_date = |at| language.format_date(at, case.zone.as_ref());
     let values = ReplyValues {
         amount: amount.map(|sum| language.format_amount(&sum, &parts_of_payment(case, triage))),
@@ -81,207 +85,6 @@ fn last_refund_at(case: &SupportCase, triage: &SupportCaseVerdict) -> Option<Ins
 /// Whether an amount can be shown to a customer, which needs a currency with known minor units.
 fn has_known_minor_units(amount: &Money) -> bool {
     amount.currency.exponent().is_some()
-}
-
-fn choose_reply_kind(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
-    // A definite reply needs a lookup that lists every charge of the verdict. Without our
-    // payments, there may be keys that were not looked up.
-    let are_all_keys_known = case.payments.is_some() || triage.confidence == Confidence::High;
-    let listed = are_all_keys_known
-        && case.charges.is_some()
-        && rows_of_charges(case, triage).all(|charge| charge.is_some());
-    // Only calibrated cases need high confidence. Bundles and lookups from earlier releases have
-    // no calibration, and keep their reply.
-    let is_unproven = case.calibration.is_some()
-        && triage.confidence != Confidence::High
-        && triage.verdict != DoubleChargeVerdict::ChargedTwice;
-    let is_limited = |step: &RecommendedRecoveryStep| match &step.order_search {
-        Some(OrderChargeSearchCoverage::KnownAttempts) => true,
-        Some(OrderChargeSearchCoverage::Complete(proof)) => proof.is_behind(),
-        Some(OrderChargeSearchCoverage::Incomplete { .. }) | None => false,
-    };
-    let is_one_charge = triage.charges.len() == 1
-        && triage.note != Some(ChargedOnceNote::Refunded)
-        && matches!(
-            (triage.verdict, triage.next),
-            (DoubleChargeVerdict::ChargedOnce, NextStep::Nothing)
-                | (
-                    DoubleChargeVerdict::PaidNotRecorded,
-                    NextStep::Resume(_) | NextStep::Correct(_)
-                )
-        );
-    let is_orderless = case.payments.iter().flatten().any(|row| row.orderless);
-    // This precedes the check of the confidence, because `Found` does not rule out a second charge. It confirms the
-    // listed one, and asks the customer to report any other.
-    if listed && is_one_charge && (is_orderless || case.steps.iter().any(is_limited)) {
-        return CustomerReplyKind::Found;
-    }
-    // Likewise for parts that add up to the price. Nobody is asked to check those, so the reply must not say so.
-    let is_left_as_it_is = triage.note.is_none()
-        && triage.next == NextStep::Nothing
-        && triage.confidence == Confidence::Medium;
-    if listed && is_unproven && is_left_as_it_is && triage.is_paid_in_parts() {
-        return CustomerReplyKind::Found;
-    }
-    // Likewise for a refund, which is certain even where a further charge cannot be ruled out.
-    let is_refunded = triage.verdict == DoubleChargeVerdict::NotCharged
-        && triage.next == NextStep::Nothing
-        && refunded_amount(triage).is_some();
-    if listed && is_refunded && triage.confidence == Confidence::Medium {
-        return CustomerReplyKind::FoundRefunded;
-    }
-    if listed && let Some(kind) = reply_despite_loose_end(case, triage) {
-        return kind;
-    }
-    if listed && let Some(kind) = reply_while_waiting(triage) {
-        return kind;
-    }
-    let mut statements = case.statements.iter();
-    if !listed
-        || is_unproven
-        || statements.any(|stated| case.rests_on_word_alone(stated))
-        || triage.confidence == Confidence::Low
-        || matches!(triage.next, NextStep::Escalate | NextStep::LookUp)
-    {
-        return CustomerReplyKind::Checking;
-    }
-    match (triage.verdict, triage.note) {
-        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::HoldOnly)) => {
-            CustomerReplyKind::Hold
-        }
-        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::DeclinedBefore)) => {
-            CustomerReplyKind::Declined
-        }
-        (DoubleChargeVerdict::ChargedOnce, Some(ChargedOnceNote::Refunded)) => {
-            match (triage.next, triage.confidence) {
-                (NextStep::Wait, Confidence::High) => CustomerReplyKind::Refunding,
-                (NextStep::Wait, Confidence::Medium | Confidence::Low) => {
-                    CustomerReplyKind::Checking
-                }
-                _ if !partial_refunds(case, triage).is_empty() => CustomerReplyKind::PartBack,
-                (_, Confidence::High) => reply_for_refunded_charge(case, triage),
-                (_, Confidence::Medium | Confidence::Low) => CustomerReplyKind::Checking,
-            }
-        }
-        (
-            DoubleChargeVerdict::ChargedOnce,
-            Some(ChargedOnceNote::Replayed | ChargedOnceNote::EventAppliedTwice),
-        ) => CustomerReplyKind::ShownTwice,
-        (DoubleChargeVerdict::ChargedOnce, None) if triage.is_paid_in_parts() => {
-            CustomerReplyKind::InParts
-        }
-        (DoubleChargeVerdict::ChargedOnce, None) => CustomerReplyKind::Once,
-        (DoubleChargeVerdict::ChargedTwice, _) => CustomerReplyKind::Twice,
-        (DoubleChargeVerdict::NotCharged, _)
-            if has_any_charge_taken_money(case) && triage.confidence == Confidence::High =>
-        {
-            CustomerReplyKind::AllBack
-        }
-        (DoubleChargeVerdict::NotCharged, _) if has_any_charge_taken_money(case) => {
-            CustomerReplyKind::Checking
-        }
-        (DoubleChargeVerdict::NotCharged, _) if triage.is_declined() => {
-            CustomerReplyKind::AllDeclined
-        }
-        (DoubleChargeVerdict::NotCharged, _) => CustomerReplyKind::Nothing,
-        (DoubleChargeVerdict::TwoOrders, _) => CustomerReplyKind::TwoOrders,
-        (DoubleChargeVerdict::PaidNotRecorded, _)
-            if triage.confidence == Confidence::High && triage.charges.len() == 1 =>
-        {
-            CustomerReplyKind::PaidNotShown
-        }
-        (
-            DoubleChargeVerdict::PaidNotRecorded
-            | DoubleChargeVerdict::InDoubt
-            | DoubleChargeVerdict::LatentDouble
-            | DoubleChargeVerdict::NotKnown,
-            _,
-        ) => CustomerReplyKind::Checking,
-    }
-}
-
-/// Returns the reply for a case that goes to a person only because of a loose end. Its charges are certain, so the
-/// customer need not wait for that person.
-fn reply_despite_loose_end(
-    case: &SupportCase,
-    triage: &SupportCaseVerdict,
-) -> Option<CustomerReplyKind> {
-    let has_whole_charges = (triage.orders.iter()).all(|order| order.charges.len() <= 1)
-        && partial_refunds(case, triage).is_empty();
-    if !has_whole_charges {
-        return None;
-    }
-    let has_refund = triage.orders.iter().any(|order| !order.refunded.is_empty());
-    match (triage.loose_end?, triage.verdict) {
-        (
-            LooseEnd::RepeatedOrder,
-            DoubleChargeVerdict::ChargedOnce | DoubleChargeVerdict::TwoOrders,
-        ) if !has_refund => Some(CustomerReplyKind::RepeatedOrder),
-        (LooseEnd::UnbookedRefund, DoubleChargeVerdict::ChargedOnce) if has_refund => {
-            Some(reply_for_refunded_charge(case, triage))
-        }
-        (LooseEnd::UnbookedRefund, DoubleChargeVerdict::NotCharged) if has_refund => {
-            Some(CustomerReplyKind::AllBack)
-        }
-        (LooseEnd::OpenAfterDecline, DoubleChargeVerdict::InDoubt) if triage.is_declined() => {
-            Some(CustomerReplyKind::DeclinedSoFar)
-        }
-        (LooseEnd::RepeatedOrder | LooseEnd::UnbookedRefund | LooseEnd::OpenAfterDecline, _) => {
-            None
-        }
-    }
-}
-
-/// Returns the reply for a purchase that only waits for the customer or a bank. Nobody checks it meanwhile, so the
-/// reply must not say so.
-fn reply_while_waiting(triage: &SupportCaseVerdict) -> Option<CustomerReplyKind> {
-    use DoubleChargeVerdict::{InDoubt, LatentDouble};
-    let is_waiting = triage.next == NextStep::Wait;
-    match (triage.verdict, triage.awaited()?) {
-        (InDoubt, Awaited::Capture) if is_waiting => Some(CustomerReplyKind::OnlyHeld),
-        (InDoubt, Awaited::Money) if is_waiting => Some(CustomerReplyKind::NotFinal),
-        (InDoubt, Awaited::FinalDecline) if is_waiting && refunded_amount(triage).is_some() => {
-            Some(CustomerReplyKind::FoundRefunded)
-        }
-        (InDoubt, Awaited::FinalDecline) if is_waiting => Some(CustomerReplyKind::DeclinedSoFar),
-        // If a person has to cancel the checkout, the closing of the reply says so.
-        (InDoubt, Awaited::Customer) if is_waiting || triage.next == NextStep::Escalate => {
-            Some(CustomerReplyKind::NotCompleted)
-        }
-        (LatentDouble, Awaited::FinalDecline) if is_waiting && triage.charges.len() == 1 => {
-            Some(CustomerReplyKind::Found)
-        }
-        _ => None,
-    }
-}
-
-/// Returns the reply for a purchase that is paid once after another charge was refunded. That was a double charge
-/// only if it took at least the price, which a card verification does not.
-fn reply_for_refunded_charge(case: &SupportCase, triage: &SupportCaseVerdict) -> CustomerReplyKind {
-    let amounts = refunded_amount(triage).zip(amount_for_reply(case, triage));
-    let was_double = triage.orders.len() == 1
-        && triage.charges.len() == 1
-        && amounts.is_some_and(|(refunded, kept)| {
-            refunded.currency == kept.currency && refunded.minor >= kept.minor
-        });
-    if was_double {
-        CustomerReplyKind::TwiceRefunded
-    } else {
-        CustomerReplyKind::Refunded
-    }
-}
-
-/// Whether any charge of the support case has ever taken money. If so, the reply must not say "we found no charge".
-fn has_any_charge_taken_money(case: &SupportCase) -> bool {
-    case.charges
-        .iter()
-        .flatten()
-        .any(|row| row.observed.class.has_ever_moved_money())
-        || case
-            .settlements
-            .iter()
-            .flatten()
-            .any(|line| line.kind.as_deref() == Some("charge"))
 }
 
 /// Returns what the provider has refunded for the orders of the verdict, if that is one sum.

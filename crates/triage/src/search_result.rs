@@ -84,7 +84,7 @@ pub struct FoundOrder {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SearchRemark {
     OrderWithoutPayment(FoundOrder),
-    /// A charge of a customer with this address, which may be another application's.
+    /// A charge with this address or card, which may be another application's.
     UntiedCharge {
         provider: ProviderName,
         charge: ProviderRef,
@@ -124,7 +124,7 @@ impl fmt::Display for SearchRemark {
                 let money = money.as_ref().map(|money| format!(" of {money}"));
                 write!(
                     f,
-                    "This customer has the charge {charge}{} at {provider}, and no id ties it to a payment of ours.",
+                    "The charge {charge}{} at {provider} has this payer, and no id ties it to a payment of ours.",
                     money.unwrap_or_default()
                 )
             }
@@ -135,7 +135,7 @@ impl fmt::Display for SearchRemark {
             Self::CustomersNotRead { provider, why } => {
                 write!(
                     f,
-                    "The address was not fully searched at {provider}: {why}."
+                    "The payer was not fully searched at {provider}: {why}."
                 )
             }
         }

@@ -46,10 +46,19 @@ pub enum SearchTerm {
     OrderNumber(TypedOrderNumber),
     /// An e-mail address, or the last four digits of a card.
     Hint(String),
+    /// The last four digits of a card with an amount, which together are rare enough to be searched for at a provider.
+    Card(String, AmountAndDateTerm),
     Paid(AmountAndDateTerm),
 }
 
 impl SearchTerm {
+    fn of_hint(hint: String, given: &AmountAndDateTerm) -> Self {
+        if hint.contains('@') || given.amounts.is_empty() {
+            return Self::Hint(hint);
+        }
+        Self::Card(hint, given.clone())
+    }
+
     /// Returns the e-mail address, if the term is one.
     pub fn address(&self) -> Option<&str> {
         let Self::Hint(hint) = self else { return None };
@@ -111,9 +120,20 @@ pub struct AmountAndDateTerm {
 }
 
 impl AmountAndDateTerm {
+    /// Whether a charge has one of the amounts, and was made on one of the days.
+    pub fn fits(&self, money: Option<&Money>, at: Instant) -> bool {
+        self.includes(at) && money.is_some_and(|money| self.matches_amount(money))
+    }
+
     /// Whether `money` equals one of the amounts that the customer's text may mean.
     pub fn matches_amount(&self, money: &Money) -> bool {
         self.amounts.iter().any(|asked| asked.matches_money(money))
+    }
+
+    pub fn includes(&self, at: Instant) -> bool {
+        self.spans
+            .iter()
+            .any(|span| span.from <= at && at < span.to)
     }
 }
 
@@ -201,7 +221,11 @@ impl SearchTermQueue {
         let more = ids
             .chain(respelled.map(|word| SearchTerm::Respelled(word.text.clone())))
             .chain(numbers.map(SearchTerm::OrderNumber))
-            .chain(hints.into_iter().map(SearchTerm::Hint))
+            .chain(
+                hints
+                    .into_iter()
+                    .map(|hint| SearchTerm::of_hint(hint, &given)),
+            )
             .chain(paid)
             .collect();
         Self {
@@ -309,13 +333,7 @@ impl SearchTermQueue {
                     .money
                     .as_ref()
                     .is_none_or(|money| given.matches_amount(money));
-            let inside = |at: Instant| {
-                given
-                    .spans
-                    .iter()
-                    .any(|span| span.from <= at && at < span.to)
-            };
-            amount && (!self.dated || one.at.is_none_or(inside))
+            amount && (!self.dated || one.at.is_none_or(|at| given.includes(at)))
         };
         let is_named_by = |word: &CandidateIdInMessage, one: &PaymentSearchMatch| {
             let is_number = self.is_sentence && word.text.bytes().all(|byte| byte.is_ascii_digit());
@@ -364,6 +382,7 @@ impl SearchTermQueue {
                 SearchTerm::Respelled(_)
                     | SearchTerm::OrderNumber(_)
                     | SearchTerm::Hint(_)
+                    | SearchTerm::Card(..)
                     | SearchTerm::Paid(_)
             )
         );
@@ -378,12 +397,16 @@ impl SearchTermQueue {
             SearchTerm::Respelled(id) => {
                 word(id).map(CandidateIdInMessage::restrict_to_order_match)
             }
-            SearchTerm::OrderNumber(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
+            SearchTerm::OrderNumber(_)
+            | SearchTerm::Hint(_)
+            | SearchTerm::Card(..)
+            | SearchTerm::Paid(_) => None,
         };
         self.searched = match &term {
-            SearchTerm::Id(text) | SearchTerm::Respelled(text) | SearchTerm::Hint(text) => {
-                Some(text.clone())
-            }
+            SearchTerm::Id(text)
+            | SearchTerm::Respelled(text)
+            | SearchTerm::Hint(text)
+            | SearchTerm::Card(text, _) => Some(text.clone()),
             SearchTerm::OrderNumber(number) => Some(number.text.clone()),
             SearchTerm::Paid(_) => None,
         };

@@ -12,6 +12,7 @@ use payments::money::Totals;
 use payments::next_step::NextStep;
 use payments::payment::PaymentStatus;
 
+mod by_rows_alone;
 mod cause;
 mod combine;
 mod conclude;
@@ -321,7 +322,8 @@ pub fn decide_support_case_verdict(case: &SupportCase) -> SupportCaseVerdict {
         triage.next = NextStep::Escalate;
         triage.loose_end = None;
     }
-    if triage.confidence == Confidence::Low {
+    let is_unaskable = triage.next == NextStep::LookUp && by_rows_alone::has_nothing_to_ask(case);
+    if triage.confidence == Confidence::Low || is_unaskable {
         triage.next = NextStep::Escalate;
     }
     triage

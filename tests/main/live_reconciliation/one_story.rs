@@ -263,7 +263,7 @@ async fn a_customer_whose_order_was_paid_in_another_way_is_not_told_to_pay_again
         let ticket = run(&place, &["triage", order, "--lookup", "--json"], 0).json();
         let reply = ticket["customer_text"].as_str().unwrap();
         assert!(
-            reply.contains(order) && reply.contains("declined"),
+            reply.contains(order) && reply.contains("no money was taken"),
             "{reply}"
         );
         assert!(reply.contains("is not paid"), "{reply}");

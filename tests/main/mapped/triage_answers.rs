@@ -346,7 +346,7 @@ async fn an_address_that_only_the_provider_has_leads_to_its_order() {
     assert!(
         untied
             .complained
-            .contains("the charge pi_stray of EUR 9.00"),
+            .contains("The charge pi_stray of EUR 9.00"),
         "{untied:?}"
     );
 

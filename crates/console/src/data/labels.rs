@@ -33,8 +33,18 @@ impl ConsoleData {
     }
 
     pub(crate) fn customer_label_of_record(&self, record: &Record) -> Option<&str> {
-        self.order_and_customer_labels(record.order.as_ref())?
-            .customer_email_or_id()
+        let names = self.order_and_customer_labels(record.order.as_ref());
+        let at_provider = || {
+            self.snapshot()?
+                .survey
+                .as_ref()?
+                .newest(&record.id)?
+                .payer
+                .as_deref()
+        };
+        names
+            .and_then(PaymentDisplayInfo::customer_email_or_id)
+            .or_else(at_provider)
     }
 
     /// Returns the label of a payment: its scope and key if it has an idempotency record, and otherwise its order

@@ -39,7 +39,8 @@ const LIST_OVERLAP: Seconds = Seconds(60);
 #[derive(Debug, Clone)]
 struct Purchase {
     charge: ProviderRef,
-    customer: String,
+    /// The provider's id for the customer, or else the address in small letters.
+    payer: String,
     order: Option<OrderId>,
     money: Money,
     at: Instant,
@@ -52,7 +53,8 @@ impl Purchase {
         }
         Some(Self {
             charge: charge.provider_ref.clone(),
-            customer: charge.details.customer.clone()?,
+            payer: (charge.details.customer.clone())
+                .or_else(|| Some(charge.details.email.as_ref()?.to_lowercase()))?,
             order: charge.order.clone(),
             money: charge.money(),
             at: charge.made_at()?,
@@ -62,7 +64,7 @@ impl Purchase {
     /// A second charge of the same order is a double charge, which the balance judges.
     fn repeats(&self, first: &Self, within: Seconds) -> bool {
         self.charge != first.charge
-            && self.customer == first.customer
+            && self.payer == first.payer
             && self.money == first.money
             && (self.order.is_none() || self.order != first.order)
             && (first.at..within.after(first.at)).contains(&self.at)
@@ -100,20 +102,26 @@ pub(crate) async fn note_repeats(
     lookups: &mut [FinishedLookup<'_>],
 ) {
     let provider = account.provider();
-    if !provider.can_list_charges_of_customer() {
+    if !provider.can_list_charges_of_customer() && !provider.lists_addresses() {
         return;
     }
-    let is_group = lookups.len() >= MIN_PAYMENTS_TO_SHARE;
     // The charges of a group may come from saved evidence, which holds no payer.
     let may_lack_payers = (lookups.iter()).any(|lookup| lookup.evidence.is_from_saved_evidence());
+    let is_group = lookups.len() >= MIN_PAYMENTS_TO_SHARE;
     let mut sought = paid_charges(store, provider, lookups).await;
     if !may_lack_payers {
-        sought.retain(|sought| sought.charge.details.customer.is_some());
+        sought.retain(|sought| sought.charge.payer().is_some());
     }
-    if is_group && let Some(listed) = Box::pin(list_purchases(account, &sought)).await {
+    // A guest's charges can be found only in the list of all.
+    let has_own_list = |sought: &Sought<'_>| {
+        provider.can_list_charges_of_customer() && sought.charge.details.customer.is_some()
+    };
+    if (is_group || !sought.iter().all(has_own_list))
+        && let Some(listed) = Box::pin(list_purchases(account, &sought)).await
+    {
         let mut by_customer: BTreeMap<&str, Vec<&Purchase>> = BTreeMap::new();
         for purchase in listed.purchases.values() {
-            let of_customer = by_customer.entry(&purchase.customer).or_default();
+            let of_customer = by_customer.entry(&purchase.payer).or_default();
             of_customer.push(purchase);
         }
         for Sought { charge, within, .. } in
@@ -121,7 +129,7 @@ pub(crate) async fn note_repeats(
         {
             let own = listed.purchases.get(&charge.provider_ref).cloned();
             if let Some(first) = &own.or_else(|| Purchase::of(charge)) {
-                let all = by_customer.get(first.customer.as_str());
+                let all = by_customer.get(first.payer.as_str());
                 charge.details.repeated =
                     first_repeat(first, within, all.into_iter().flatten().copied());
             }
@@ -219,14 +227,18 @@ async fn ask_about_customer(
     account: Option<&ProviderAccount>,
     within: Seconds,
 ) -> Result<Option<RepeatedPurchase>, String> {
-    let mut first = Purchase::of(charge);
-    if charge.details.customer.is_none() {
-        let read = provider
-            .inspect_charge(&charge.provider_ref, account)
-            .await?;
-        first = read.and_then(|read| Purchase::of(&read.charge));
+    if !provider.can_list_charges_of_customer() {
+        return Ok(None);
     }
-    let Some(first) = first else {
+    let mut charge = charge.clone();
+    if charge.payer().is_none()
+        && let Some(read) = provider
+            .inspect_charge(&charge.provider_ref, account)
+            .await?
+    {
+        charge = read.charge;
+    }
+    let (Some(customer), Some(first)) = (&charge.details.customer, Purchase::of(&charge)) else {
         return Ok(None);
     };
     // An intent is listed by its creation, which may be long before it is paid.
@@ -234,7 +246,7 @@ async fn ask_about_customer(
         from: REPEAT_WITHIN.before(first.at),
         to: within.after(first.at),
     }];
-    let listed = provider.list_charges_of_customer(&first.customer, &period, account);
+    let listed = provider.list_charges_of_customer(customer, &period, account);
     let listed = listed.await.transpose()?.unwrap_or_default();
     let all: Vec<Purchase> = listed.iter().filter_map(Purchase::of).collect();
     // The lookup has replaced the order as it was sent by our own id.
@@ -266,7 +278,7 @@ async fn list_purchases(account: &ProviderAccountContext, sought: &[Sought<'_>])
         from: listed.period.to,
         to,
     };
-    let has_customers = own().any(|sought| sought.charge.details.customer.is_some());
+    let has_customers = own().any(|sought| sought.charge.payer().is_some());
     let slice = Slice::new(None, unlisted).page_by_page();
     let mut reading = read_charges(&account.provider, vec![slice.with_at_most(sought.len())]);
     let mut lacks_payers = false;

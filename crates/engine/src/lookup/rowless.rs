@@ -14,12 +14,14 @@ use payments::evidence::ObservedCharge;
 use payments::ids::{OrderId, ProviderRef, RecordId};
 use reconcile::ReconciliationFinding;
 use triage::search_result::{SearchRemark, SearchResult};
-use triage::search_term::SearchTerm;
+use triage::search_term::{AmountAndDateTerm, SearchTerm};
 
 use crate::account::ProviderAccountContext;
 use crate::account::calibration::calibrate_provider;
 use payments::names::PaymentDisplayInfo;
-use triage::candidates::{MatchedField, PaymentSearchMatch, SearchMatchKind};
+use triage::candidates::{
+    MAX_SEARCH_CANDIDATES, MatchedField, PaymentSearchMatch, SearchMatchKind,
+};
 
 /// The number of charges without a row, the newest first, whose payer is read from the provider. No payer is saved.
 pub const MAX_PAYERS_READ: usize = 200;
@@ -101,7 +103,7 @@ pub async fn load_operations(
         // The calibration learns which fields of a charge name our orders.
         account.reuse_saved_calibration();
         calibrate_provider(store, account.provider()).await;
-        let mut charges = read_charges(account, &unread).await.charges;
+        let mut charges = read_charges_by_id(account, &unread).await.charges;
         let links = account.provider().charge_fields_holding_our_ids();
         if store
             .attribute_charges_to_rows(&mut charges, &links)
@@ -120,13 +122,16 @@ fn is_unread(store: &ServiceStore, charge: &ProviderRef) -> bool {
 }
 
 #[derive(Default)]
-struct ReadCharges {
-    charges: Vec<ObservedCharge>,
+pub(crate) struct ReadCharges {
+    pub charges: Vec<ObservedCharge>,
     /// Why a request failed. A charge that the provider does not know is no failure.
-    failure: Option<String>,
+    pub failure: Option<String>,
 }
 
-async fn read_charges(account: &ProviderAccountContext, ids: &[ProviderRef]) -> ReadCharges {
+pub(crate) async fn read_charges_by_id(
+    account: &ProviderAccountContext,
+    ids: &[ProviderRef],
+) -> ReadCharges {
     let mut read = ReadCharges::default();
     for some in ids.chunks(CONCURRENT_READS) {
         let mut reads = Vec::new();
@@ -187,7 +192,7 @@ pub async fn add_payers(
         let ReadCharges {
             charges: read,
             failure,
-        } = read_charges(account, &ids).await;
+        } = read_charges_by_id(account, &ids).await;
         let gap = match failure {
             Some(why) => Some(format!("a charge without a row could not be read ({why})")),
             None if beyond_limit > 0 => Some(format!(
@@ -230,6 +235,7 @@ pub async fn search(
             SearchTerm::Id(_)
             | SearchTerm::Respelled(_)
             | SearchTerm::Hint(_)
+            | SearchTerm::Card(..)
             | SearchTerm::OrderNumber(_)
             | SearchTerm::Paid(_) => {}
         }
@@ -237,14 +243,7 @@ pub async fn search(
     if texts.is_empty() {
         return Ok(result);
     }
-    let mut findings = Vec::new();
-    for account in providers {
-        account.ensure_state_loaded().await;
-        findings.extend(account.findings_in(store));
-    }
-    findings.retain(|finding| finding.record.is_none());
-    findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
-    let mut charges = with_orders(store, findings).await?;
+    let mut charges = with_orders(store, newest_findings(store, providers).await).await?;
     if texts.iter().any(|text| text.contains('@')) {
         for remark in add_payers(providers, &mut charges).await {
             result.add_remark(remark);
@@ -257,4 +256,36 @@ pub async fn search(
     });
     result.matches = charges.into_iter().map(RowlessCharge::into_match).collect();
     Ok(result)
+}
+
+/// Finds the charges without a row of an amount and a day. They identify nobody, so support has to confirm the customer.
+pub(crate) async fn search_by_amount(
+    store: &ServiceStore,
+    providers: &[Arc<ProviderAccountContext>],
+    paid: &AmountAndDateTerm,
+) -> Result<SearchResult, StoreError> {
+    let mut findings = newest_findings(store, providers).await;
+    findings.retain(|finding| paid.fits(finding.money.as_ref(), finding.at));
+    findings.truncate(MAX_SEARCH_CANDIDATES);
+    let weak = |charge: RowlessCharge| PaymentSearchMatch {
+        field: MatchedField::AmountAndDay,
+        matched: MatchedField::AmountAndDay.kind(),
+        ..charge.into_match()
+    };
+    let charges = with_orders(store, findings).await?;
+    Ok(charges.into_iter().map(weak).collect::<Vec<_>>().into())
+}
+
+async fn newest_findings(
+    store: &ServiceStore,
+    providers: &[Arc<ProviderAccountContext>],
+) -> Vec<ReconciliationFinding> {
+    let mut findings = Vec::new();
+    for account in providers {
+        account.ensure_state_loaded().await;
+        findings.extend(account.findings_in(store));
+    }
+    findings.retain(|finding| finding.record.is_none());
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.at));
+    findings
 }

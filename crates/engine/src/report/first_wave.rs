@@ -1,15 +1,14 @@
 //! Adds the payments that are known to be affected: by an alarm, by an operator's work, or by a finding that has ended.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, HashSet};
 
 use guard::log::LogEntry;
-use monitor::report::{GivenPeriod, IncidentReport, ListedAs};
+use monitor::report::{AffectedPaymentOutcome, GivenPeriod, IncidentReport, ListedAs};
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::Instant;
-use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
 
 use super::actions;
 use super::affected::{Admission, Reason};
@@ -35,9 +34,9 @@ impl FirstWave<'_> {
         let mut admission =
             Admission::new(session, ids, actions::resumes(self.actions), report.made_at);
 
-        let look_alikes = look_alikes(self.snapshot, report.given);
+        let suspects = suspects(self.snapshot, report.given);
         let mut affected = actions::targets(self.actions, report);
-        affected.extend(look_alikes.iter().cloned());
+        affected.extend(suspects.keys().cloned());
         for (id, at) in alarming {
             affected.extend(report.given.contains(at).then_some(id));
         }
@@ -46,7 +45,7 @@ impl FirstWave<'_> {
         admission
             .add(affected.chain(ended).collect(), report)
             .await?;
-        mark_look_alikes(self.snapshot, &look_alikes, report);
+        mark_suspects(&suspects, report);
         Ok(admission)
     }
 
@@ -63,34 +62,62 @@ impl FirstWave<'_> {
     }
 }
 
-fn look_alike_rule(snapshot: &Snapshot) -> Option<&RuleReport> {
-    snapshot
-        .rules
-        .iter()
-        .find(|report| report.rule.id == LOOK_ALIKE_RULE_ID)
+/// A payment that no finding is about, and that a rule has found.
+struct Suspect<'s> {
+    listed_as: ListedAs,
+    /// What the rule says to do.
+    next: &'s str,
 }
 
-/// Returns the payments that repeat one of the same payer. Their rows and charges agree, so they have no finding.
-fn look_alikes(snapshot: &Snapshot, given: GivenPeriod) -> BTreeSet<RecordId> {
-    let mut ids = BTreeSet::new();
-    for violation in look_alike_rule(snapshot)
-        .into_iter()
-        .flat_map(RuleReport::violations)
-    {
-        if let Some((scope, key)) = violation.scope.clone().zip(violation.key.clone())
-            && violation.at.is_none_or(|at| given.contains(at))
-        {
-            ids.insert(RecordId { scope, key });
+/// Returns the payments that repeat one of the same payer, and those of an order that the rows show as paid twice.
+fn suspects(snapshot: &Snapshot, given: GivenPeriod) -> BTreeMap<RecordId, Suspect<'_>> {
+    let with_finding: HashSet<_> = snapshot
+        .open_findings()
+        .filter_map(|finding| finding.order.as_ref())
+        .collect();
+    let mut suspects = BTreeMap::new();
+    for report in &snapshot.rules {
+        let Some(listed_as) = ListedAs::for_rule(&report.rule.id) else {
+            continue;
+        };
+        for violation in report.violations() {
+            let has_finding = listed_as == ListedAs::PaidTwice
+                && violation
+                    .order
+                    .as_ref()
+                    .is_some_and(|order| with_finding.contains(order));
+            if let Some((scope, key)) = violation.scope.clone().zip(violation.key.clone())
+                && violation.at.is_none_or(|at| given.contains(at))
+                && !has_finding
+            {
+                suspects.insert(
+                    RecordId { scope, key },
+                    Suspect {
+                        listed_as,
+                        next: &report.rule.next,
+                    },
+                );
+            }
         }
     }
-    ids
+    suspects
 }
 
-fn mark_look_alikes(snapshot: &Snapshot, ids: &BTreeSet<RecordId>, report: &mut IncidentReport) {
-    for payment in &mut report.payments {
-        if ids.contains(&payment.record.id) && !payment.keeps_incident_open() {
-            payment.listed_as = ListedAs::LookAlike;
-            payment.next = look_alike_rule(snapshot).map(|report| report.rule.next.clone());
+fn mark_suspects(suspects: &BTreeMap<RecordId, Suspect<'_>>, report: &mut IncidentReport) {
+    for payment in report
+        .payments
+        .iter_mut()
+        .filter(|one| !one.keeps_incident_open())
+    {
+        let Some(suspect) = suspects.get(&payment.record.id) else {
+            continue;
+        };
+        // Where the provider has answered, the balance says how often the order was paid.
+        if suspect.listed_as == ListedAs::LookAlike
+            || payment.outcome == AffectedPaymentOutcome::Unconfirmed
+        {
+            payment.listed_as = suspect.listed_as;
+            payment.next = Some(suspect.next.to_owned());
         }
     }
 }

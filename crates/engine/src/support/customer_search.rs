@@ -1,39 +1,26 @@
-//! Searches for one term of a customer's message in our database, and for an e-mail address at the providers too.
+//! Searches for one term of a customer's message in our database, and for a payer at the providers too.
 //!
-//! Many shops keep the address only at the provider, or in a table that is not mapped. Nothing about a customer is saved.
-//!
-//! At Stripe, the customers and the newest ten Checkout Sessions with the address are read first. The sessions find
-//! guests. Then the charges of the compared period are listed and matched in memory, because a guest's newest purchase
-//! may have the address nowhere else. The customers and sessions of connected accounts are not searched.
+//! Many shops keep the address only at the provider, or in a table that is not mapped. Few keep a card's digits.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use super::payers_charges::PayersCharges;
 use crate::account::ProviderAccountContext;
-use crate::account::calibration::calibrate_provider;
 use crate::account::request_keys;
-use crate::charges::{Slice, read_charges};
-use crate::clock;
+use crate::lookup::rowless;
 use crate::service_store::ServiceStore;
 use crate::support::find_charge::{has_finding, match_of_charge};
 use monitor::store_error::StoreError;
-use payments::balance::PAYER_HISTORY;
 use payments::evidence::ObservedCharge;
 use payments::names::PaymentDisplayInfo;
 use payments::policy::ChargeFilter;
-use payments::query::TimeWindow;
-use payments::time::format_duration_for_prose;
-use provider::{HttpProvider, ListNotRead};
-use reconcile::{DatabaseRowMatches, ListedCharge, PaymentRow};
+use provider::HttpProvider;
+use reconcile::{DatabaseRowMatches, PaymentRow};
 use triage::candidates::{MatchedField, PaymentSearchMatch};
 use triage::search_result::{SearchRemark, SearchResult};
 use triage::search_term::SearchTerm;
 
-/// The most customers of one address whose charges are listed. A checkout may create one for each purchase.
-pub const MAX_CUSTOMERS_PER_ADDRESS: usize = 10;
-
-/// The time for which charges are listed to find an address.
-const LISTING_TIME: Duration = Duration::from_secs(5);
+pub use super::payers_charges::MAX_CUSTOMERS_PER_ADDRESS;
 
 pub async fn search_term(
     store: &ServiceStore,
@@ -41,191 +28,43 @@ pub async fn search_term(
     term: &SearchTerm,
 ) -> Result<SearchResult, StoreError> {
     let mut result = Box::pin(store.search_payments_and_orders(term)).await?;
-    let Some(address) = term.address() else {
-        return Ok(result);
-    };
+    if let SearchTerm::Paid(paid) = term {
+        result.add(Box::pin(rowless::search_by_amount(store, providers, paid)).await?);
+    }
     for account in providers {
-        let mut listed = Box::pin(list_charges(store, account.provider(), address)).await;
-        Box::pin(listed.add_checkouts(store, account.provider(), address)).await;
-        Box::pin(listed.add_from_compared_period(store, account, address)).await;
-        if let Some(why) = listed.gap {
+        let mut found = PayersCharges::new(store, account);
+        match (term, term.address()) {
+            (_, Some(address)) => Box::pin(found.find_by_address(address)).await,
+            (SearchTerm::Card(digits, paid), None) => {
+                Box::pin(found.find_by_card(digits, paid)).await?;
+            }
+            (_, None) => return Ok(result),
+        }
+        if let Some(why) = found.gap {
             let provider = account.name().clone();
             result.add_remark(SearchRemark::CustomersNotRead { provider, why });
         }
-        if !listed.charges.is_empty() {
-            result.add(Box::pin(match_charges(store, account, listed.charges)).await?);
+        if found.charges.is_empty() {
+            continue;
         }
+        let mut more = Box::pin(match_charges(store, account, found.charges)).await?;
+        if term.address().is_none() {
+            // Many cards share their digits, so support has to confirm the customer.
+            for candidate in &mut more.matches {
+                (candidate.field, candidate.matched) =
+                    (MatchedField::CardDigits, MatchedField::CardDigits.kind());
+            }
+        }
+        result.add(more);
     }
     let mut providers = providers.iter().map(|account| account.provider());
-    if !store.knows_addresses() && !providers.any(HttpProvider::lists_addresses) {
+    if term.address().is_some()
+        && !store.knows_addresses()
+        && !providers.any(HttpProvider::lists_addresses)
+    {
         result.add_remark(SearchRemark::NoAddresses);
     }
     Ok(result)
-}
-
-#[derive(Default)]
-struct ChargesOfAddress {
-    charges: Vec<ObservedCharge>,
-    /// Why there may be more.
-    gap: Option<String>,
-}
-
-impl ChargesOfAddress {
-    async fn add_checkouts(
-        &mut self,
-        store: &ServiceStore,
-        provider: &HttpProvider,
-        address: &str,
-    ) {
-        let checkouts = match provider.find_checkouts(address).await {
-            Ok(checkouts) => checkouts,
-            // Many keys may not read sessions, since their shops have none.
-            Err(ListNotRead::Forbidden) => return,
-            Err(ListNotRead::Failed) => {
-                self.gap = Some("its Checkout Sessions could not be read".to_owned());
-                return;
-            }
-        };
-        if checkouts.len() > MAX_CUSTOMERS_PER_ADDRESS {
-            self.gap = Some(format!(
-                "only the newest {MAX_CUSTOMERS_PER_ADDRESS} of its {} Checkout Sessions were read",
-                checkouts.len()
-            ));
-        }
-        for id in checkouts.iter().take(MAX_CUSTOMERS_PER_ADDRESS) {
-            calibrate_provider(store, provider).await;
-            match provider.inspect_charge(id, None).await {
-                Ok(Some(found)) => self.add(found.charge),
-                Ok(None) => {}
-                Err(why) => self.gap = Some(why),
-            }
-        }
-    }
-
-    fn add(&mut self, charge: ObservedCharge) {
-        self.charges
-            .retain(|known| !known.is_same_charge_as(&charge));
-        self.charges.push(charge);
-    }
-
-    /// Lists the period that live reconciliation compares, newest first, and keeps the charges with this address.
-    async fn add_from_compared_period(
-        &mut self,
-        store: &ServiceStore,
-        account: &ProviderAccountContext,
-        address: &str,
-    ) {
-        let provider = account.provider();
-        if !provider.lists_addresses() {
-            return;
-        }
-        calibrate_provider(store, provider).await;
-        let known = Box::pin(account.connected_accounts()).await;
-        let (to, back) = (clock::now().0, account.scope.back);
-        let window = TimeWindow {
-            from: back.before(to),
-            to,
-        };
-        let connected = known.accounts.iter().cloned().map(Some);
-        let accounts: Vec<_> = [None].into_iter().chain(connected).collect();
-        let slices = accounts
-            .iter()
-            .map(|of| Slice::new(of.clone(), window).page_by_page());
-        let mut reading = read_charges(&account.provider, slices.collect());
-        let listing = async {
-            while let Some(charges) = reading.next_charges(0).await {
-                self.add_with_address(account, charges, address);
-            }
-        };
-        let ended = clock::with_timeout(LISTING_TIME, listing).await;
-        let coverage = reading.into_coverage();
-        let results = accounts.iter().map(|of| coverage.of(of.as_ref()));
-        let mut failures: Vec<_> = results.filter_map(Result::err).collect();
-        if ended.is_none() {
-            let all = known.accounts.len();
-            self.gap = Some(match coverage.of(None) {
-                Err(_) => "there was only time for its newest charges".to_owned(),
-                Ok(()) => format!(
-                    "there was only time for {} of its {all} connected accounts",
-                    all - failures.len()
-                ),
-            });
-            return;
-        }
-        if let Some(failure) = failures.pop() {
-            self.gap = Some(failure.why);
-        }
-        self.gap = self.gap.take().or(known.gap);
-        if self.charges.is_empty() && !store.knows_addresses() {
-            self.gap.get_or_insert(format!(
-                "the mapping has no `email`, and only the charges of the last {} were listed",
-                format_duration_for_prose(back)
-            ));
-        }
-    }
-
-    fn add_with_address(
-        &mut self,
-        account: &ProviderAccountContext,
-        charges: Vec<ListedCharge>,
-        address: &str,
-    ) {
-        for listed in charges {
-            let own = listed.charge.details.email.as_deref();
-            if own.is_none_or(|own| own.to_lowercase() != address.to_lowercase()) {
-                continue;
-            }
-            if let Some(connected) = &listed.account {
-                account.remember_account_of(&listed.charge, connected);
-            }
-            self.add(listed.charge);
-        }
-    }
-}
-
-async fn list_charges(
-    store: &ServiceStore,
-    provider: &HttpProvider,
-    address: &str,
-) -> ChargesOfAddress {
-    let mut listed = ChargesOfAddress::default();
-    let customers = provider
-        .find_customers(address)
-        .await
-        .unwrap_or_else(|error| {
-            let why = match error {
-                ListNotRead::Forbidden => "the key may not read customers",
-                ListNotRead::Failed => "its customers could not be read",
-            };
-            listed.gap = Some(why.to_owned());
-            Vec::new()
-        });
-    if customers.is_empty() {
-        return listed;
-    }
-    if customers.len() > MAX_CUSTOMERS_PER_ADDRESS {
-        listed.gap = Some(format!(
-            "more than {MAX_CUSTOMERS_PER_ADDRESS} customers have it"
-        ));
-    }
-    // The calibration learns which fields of a charge name our orders.
-    calibrate_provider(store, provider).await;
-    let to = clock::now().0;
-    let history = [TimeWindow {
-        from: PAYER_HISTORY.before(to),
-        to,
-    }];
-    for customer in customers.iter().take(MAX_CUSTOMERS_PER_ADDRESS) {
-        match provider
-            .list_charges_of_customer(customer, &history, None)
-            .await
-        {
-            Some(Ok(charges)) => listed.charges.extend(charges),
-            Some(Err(why)) => listed.gap = Some(why),
-            None => listed.gap = Some("its adapter cannot list a customer's charges".to_owned()),
-        }
-    }
-    listed
 }
 
 /// Returns the purchases that the ids of these charges lead to, and a remark for each charge that may not be ours.

@@ -117,7 +117,10 @@ pub(crate) fn match_of_charge(charge: &ObservedCharge) -> PaymentSearchMatch {
         money: charge.captured(),
         at: charge.made_at(),
         matched: SearchMatchKind::Id,
-        names: PaymentDisplayInfo::default(),
+        names: PaymentDisplayInfo {
+            email: charge.details.email.clone(),
+            ..PaymentDisplayInfo::default()
+        },
     }
 }
 

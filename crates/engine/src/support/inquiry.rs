@@ -91,19 +91,14 @@ impl SupportCaseData {
             // its own id.
             known.extend(ids.iter().cloned());
         }
-        let mut keys = Vec::new();
-        for id in known.into_iter().take(MAX_KEYS_PER_SUPPORT_CASE) {
-            let record = store
-                .load_records(std::slice::from_ref(&id), RecordUse::Balance)
-                .await?
-                .pop()
-                .flatten();
-            keys.push(SupportCaseIdempotencyKey {
-                id,
-                record,
-                asked: Vec::new(),
-            });
-        }
+        known.truncate(MAX_KEYS_PER_SUPPORT_CASE);
+        let records = store.load_records(&known, RecordUse::Balance).await?;
+        let key = |(id, record)| SupportCaseIdempotencyKey {
+            id,
+            record,
+            asked: Vec::new(),
+        };
+        let keys = known.into_iter().zip(records).map(key).collect();
         Ok(Some(Self { case, keys }))
     }
 

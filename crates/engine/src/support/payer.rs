@@ -1,4 +1,4 @@
-//! Asks the provider for the other charges of a ticket's payer. Nothing about the payer is saved.
+//! Finds the other charges of a ticket's payer. Nothing about the payer is saved.
 
 use std::sync::Arc;
 
@@ -8,16 +8,63 @@ use crate::clock;
 use crate::service_store::ServiceStore;
 use monitor::store_error::StoreError;
 use payments::balance::{LOOK_ALIKE_WITHIN, PAYER_HISTORY};
-use payments::evidence::ObservedCharge;
-use payments::ids::PaymentId;
+use payments::evidence::{Evidence, ObservedCharge};
+use payments::ids::{PaymentId, RecordId};
+use payments::payment::PaymentStatus;
 use payments::query::{ProviderLookUpQuery, TimeWindow};
+use payments::time::gap;
 use provider::HttpProvider;
+use store::RecordUse;
 use triage::candidates::MatchedField;
 use triage::case::{Charge, PayerCharges};
 use triage::search_term::SearchTerm;
 
-/// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
+/// Finds out what else the payer of a case has paid, at the provider and in our rows.
 pub async fn list_charges_of_payer(
+    store: &ServiceStore,
+    providers: &[Arc<ProviderAccountContext>],
+    inquiry: &SupportCaseData,
+) -> PayerCharges {
+    let mut payer = Box::pin(list_at_provider(store, providers, inquiry)).await;
+    match Box::pin(find_recorded_alike(store, inquiry)).await {
+        Ok(payments) => payer.recorded_alike = payments,
+        Err(error) => payer.unanswered = Some(error.to_string()),
+    }
+    payer
+}
+
+/// The statement that reads a case finds a row's look-alikes. A charge without a row has only its payer's address.
+async fn find_recorded_alike(
+    store: &ServiceStore,
+    inquiry: &SupportCaseData,
+) -> Result<Vec<PaymentId>, StoreError> {
+    let untied = inquiry.keys.iter().find_map(|key| {
+        let id = key.id.as_charge()?;
+        let mut charges = key.asked.iter().flat_map(Evidence::charges);
+        let charge = charges.find(|charge| charge.is_known_by_id(&id) && charge.order.is_none())?;
+        Some((
+            charge.details.email.clone()?,
+            charge.kept()?,
+            charge.made_at()?,
+        ))
+    });
+    let Some((address, money, at)) = untied.filter(|_| store.knows_addresses()) else {
+        return Ok(Vec::new());
+    };
+    let mut rows = store.search_payments(&SearchTerm::Hint(address)).await?;
+    rows.retain(|row| {
+        row.money.as_ref() == Some(&money)
+            && (row.at).is_some_and(|then| gap(at, then) <= LOOK_ALIKE_WITHIN)
+    });
+    let ids: Vec<RecordId> = rows.into_iter().map(|row| row.id).collect();
+    let rows = store.load_records(&ids, RecordUse::OwnRows).await?;
+    let records = rows.into_iter().flatten().map(|row| row.detail.record);
+    let paid = records.filter(|record| record.payment_status == Some(PaymentStatus::Succeeded));
+    Ok(paid.filter_map(|record| record.payment).collect())
+}
+
+/// Lists the charges of the customer who paid the newest charge that the case's lookups have just found.
+async fn list_at_provider(
     store: &ServiceStore,
     providers: &[Arc<ProviderAccountContext>],
     inquiry: &SupportCaseData,
@@ -104,7 +151,7 @@ pub async fn list_charges_of_payer(
         charges: (charges.into_iter())
             .map(|charge| Charge::looked_up(charge, now))
             .collect(),
-        unanswered: None,
+        ..PayerCharges::default()
     }
 }
 

@@ -11,7 +11,7 @@ use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::record::Record;
 use payments::resume::ResumeKind;
 use payments::time::{Instant, format_timestamp};
-use reconcile::rule::{LOOK_ALIKE_RULE_ID, RuleReport};
+use reconcile::rule::RuleReport;
 use reconcile::{
     LiveReconciliationStatus, LiveReconciliationSummary, PurchaseName, ReconciliationFinding,
     is_live_reconciliation_rule,
@@ -191,11 +191,11 @@ impl IncidentReport {
             .filter(|finding| self.given.contains(finding.at))
             .filter_map(|finding| finding.payment.clone())
             .collect();
-        let look_alikes = self
+        let listed = self
             .payments
             .iter()
-            .filter(|payment| payment.listed_as == ListedAs::LookAlike);
-        let look_alikes: BTreeSet<PaymentId> = look_alikes
+            .filter(|payment| Some(payment.listed_as) == ListedAs::for_rule(rule));
+        let listed: BTreeSet<PaymentId> = listed
             .filter_map(|payment| payment.record.payment.clone())
             .collect();
         for violation in report.violations() {
@@ -215,8 +215,8 @@ impl IncidentReport {
                 None => report.rule.next.clone(),
             };
             let sentence = format!("Rule {rule} is violated: {}. {next}", violation.detail);
-            if rule == LOOK_ALIKE_RULE_ID && is_among(&look_alikes) {
-                self.look_alikes.push(sentence);
+            if is_among(&listed) {
+                self.listed_violations.push(sentence);
             } else {
                 self.add_problem(violation.at, sentence);
             }

@@ -151,6 +151,9 @@ impl<'r> AffectedPurchase<'r> {
         let payment = self.payment;
         match (self.outcome, payment.resumed_with) {
             _ if payment.listed_as == ListedAs::LookAlike => "paid shortly after an equal one",
+            _ if payment.listed_as == ListedAs::PaidTwice => {
+                "paid more than once according to our database"
+            }
             _ if payment.is_acknowledged && !payment.state.is_over() => "acknowledged by a person",
             (Paid, _) if payment.state == State::ChargedTwice => payment.state.label(),
             (Paid, Some(ResumeKind::Adopt))

@@ -130,10 +130,7 @@ impl Evidence {
             ..self.abridged().into_owned()
         };
         if let LookupOutcome::Found { observed, .. } = &mut kept.outcome {
-            for charge in observed {
-                charge.details.email = None;
-                charge.details.extras = super::ChargeExtras::default();
-            }
+            observed.iter_mut().for_each(ObservedCharge::forget_payer);
         }
         for step in &mut kept.steps {
             step.unowned = None;

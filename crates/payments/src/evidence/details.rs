@@ -124,7 +124,7 @@ pub enum ChargeOrigin {
     AccountHolder,
 }
 
-/// The values of a charge that only `[finish]` uses. The fields have the names of their placeholders.
+/// The values of a charge that `[finish]` may write. The fields have the names of their placeholders.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChargeExtras {
@@ -239,6 +239,21 @@ impl ObservedCharge {
     /// Whether the provider shows the same customer or card on both charges.
     pub fn has_same_payer_as(&self, other: &Self) -> bool {
         self.same_payer_if_known(other).unwrap_or(false)
+    }
+
+    /// Returns the address of the payer, or else the provider's id for the customer.
+    pub fn payer(&self) -> Option<&str> {
+        self.details
+            .email
+            .as_deref()
+            .or(self.details.customer.as_deref())
+    }
+
+    /// Removes all that names the payer or the card.
+    pub fn forget_payer(&mut self) {
+        let details = &mut self.details;
+        (details.email, details.customer, details.card) = (None, None, None);
+        details.extras = ChargeExtras::default();
     }
 
     fn same_payer_if_known(&self, other: &Self) -> Option<bool> {

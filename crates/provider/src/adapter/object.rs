@@ -312,10 +312,12 @@ pub struct ObjectFieldPointers {
     pub customer: Option<JsonPointer>,
     /// The fingerprint of the card.
     pub card: Option<JsonPointer>,
-    /// The fields that may hold the payer's e-mail address. It names the payer of a charge without a row, and is never
-    /// stored.
+    /// The fields that may hold the payer's e-mail address. It is shown and searched, and never stored.
     #[serde(default)]
     pub email: Vec<JsonPointer>,
+    /// The fields that may hold the card's last four digits, or a masked number that ends in them.
+    #[serde(default)]
+    pub last4: Vec<JsonPointer>,
     /// The time of the last update. Set it only if the list by time selects charges by this time.
     pub updated: Option<JsonPointer>,
     /// The time at which the customer paid.

@@ -31,9 +31,11 @@ use value::{as_text, parse_live_or_test_mode, text_at, time_at, try_text_at};
 /// The prefixes of Stripe's charges, which are aliases of their payment intent.
 const CHARGE_ID_PREFIXES: &[&str] = &["ch_", "py_"];
 
-/// The names that providers give a card's brand and last digits, beside its fingerprint.
+/// The names that providers give a card's brand, beside its fingerprint.
 const CARD_BRAND_NAMES: &[&str] = &["brand", "card_brand", "scheme", "cardLabel"];
-const CARD_DIGITS_NAMES: &[&str] = &["last4", "last_4", "cardNumber"];
+
+/// Razorpay gives this address to every payer who has entered none.
+const NOBODYS_ADDRESS: &str = "void@razorpay.com";
 
 /// The name under which an adapter declares money that goes to the customer.
 const PAYOUT_OBJECT_NAME: &str = "payout";
@@ -289,7 +291,7 @@ fn parse_details(
     let mut details = ChargeDetails {
         customer: read_customer(json, fields),
         card: text_at(json, fields.card.as_ref()),
-        email: fields.email.iter().find_map(|at| text_at(json, Some(at))),
+        email: texts_at(json, &fields.email).find(|address| address != NOBODYS_ADDRESS),
         paid_at: time_at(adapter, json, fields.paid_at.as_ref()),
         dispute: (class == ChargeStatusClass::Disputed).then_some(DisputeState::Open),
         refund_by: text_at(json, fields.refund_by.as_ref()).map(ProviderRef::new),
@@ -328,17 +330,26 @@ fn parse_extras(
             .iter()
             .any(|prefix| id.as_str().starts_with(prefix))
     });
-    let beside_card = |names: &[&str]| {
-        let card = fields.card.as_ref()?;
-        names
-            .iter()
-            .find_map(|name| text_at(json, Some(&card.sibling(name))))
-    };
+    let card = fields.card.iter();
+    let brands: Vec<_> = card
+        .flat_map(|card| CARD_BRAND_NAMES.iter().map(|name| card.sibling(name)))
+        .collect();
     ChargeExtras {
         charge_id: refund_by.or(alias.cloned()),
-        card_brand: beside_card(CARD_BRAND_NAMES),
-        card_last4: beside_card(CARD_DIGITS_NAMES).filter(|digits| digits.len() == 4),
+        card_brand: texts_at(json, &brands).next(),
+        card_last4: texts_at(json, &fields.last4).find_map(|number| last_four_digits(&number)),
     }
+}
+
+fn texts_at(json: &Json, pointers: &[JsonPointer]) -> impl Iterator<Item = String> {
+    pointers.iter().filter_map(|at| text_at(json, Some(at)))
+}
+
+fn last_four_digits(number: &str) -> Option<String> {
+    let last = number.get(number.len().checked_sub(4)?..)?;
+    last.bytes()
+        .all(|byte| byte.is_ascii_digit())
+        .then(|| last.to_owned())
 }
 
 /// Reads the price before tax and discounts, if it differs from the amount.

@@ -83,7 +83,9 @@ impl PgStore {
             SearchTerm::Id(id) => self.search_by_id(id).await,
             SearchTerm::Respelled(id) => self.search_by_alternative_id_spellings(id).await,
             SearchTerm::OrderNumber(number) => return self.search_by_order_number(number).await,
-            SearchTerm::Hint(hint) => self.search_by_email_or_card_digits(hint).await,
+            SearchTerm::Hint(hint) | SearchTerm::Card(hint, _) => {
+                self.search_by_email_or_card_digits(hint).await
+            }
             SearchTerm::Paid(paid) => self.search_by_amount(paid).await,
         }?;
         self.add_names(&mut found).await?;
@@ -146,6 +148,7 @@ impl PgStore {
             | SearchTerm::Respelled(_)
             | SearchTerm::OrderNumber(_)
             | SearchTerm::Hint(_)
+            | SearchTerm::Card(..)
             | SearchTerm::Paid(_) => Vec::new(),
         };
         let mut orders = Vec::new();

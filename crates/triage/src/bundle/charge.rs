@@ -104,6 +104,8 @@ pub struct PayerRows {
     pub charges: Vec<ChargeRow>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_row: Vec<ProviderRef>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub recorded_alike: Vec<PaymentId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
 }
@@ -223,6 +225,7 @@ impl From<PayerRows> for PayerCharges {
         Self {
             charges: convert_rows(payer.charges),
             without_row: payer.without_row,
+            recorded_alike: payer.recorded_alike,
             unanswered: payer.unanswered,
         }
     }
@@ -233,6 +236,7 @@ impl From<PayerCharges> for PayerRows {
         Self {
             charges: convert_rows(payer.charges),
             without_row: payer.without_row,
+            recorded_alike: payer.recorded_alike,
             unanswered: payer.unanswered,
         }
     }

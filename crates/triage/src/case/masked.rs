@@ -197,6 +197,9 @@ impl SupportCase {
             for id in &mut payer.without_row {
                 *id = ProviderRef::new(masks.mask_personal_data_in_id(id.as_str()));
             }
+            for id in &mut payer.recorded_alike {
+                *id = PaymentId::new(masks.mask_personal_data_in_id(id.as_str()));
+            }
             payer.unanswered =
                 (payer.unanswered.as_ref()).map(|why| masks.mask_text(why).into_owned());
         }
@@ -263,7 +266,10 @@ fn mask_charge(charge: &mut ObservedCharge, masks: &mut SensitiveDataMasker) {
     if let Some(address) = &mut details.dashboard {
         *address = masks.mask_personal_data_in_id(address).into_owned();
     }
-    details.email = None;
+    // Equal addresses get equal masks, so that the page still tells the payers apart.
+    if let Some(address) = &mut details.email {
+        *address = masks.mask_text(&address.to_lowercase()).into_owned();
+    }
     details.extras = ChargeExtras::default();
 }
 

@@ -59,7 +59,9 @@ pub(super) fn charge_rows(
     let own = own
         .iter()
         .map(|charge| (charge, status_of_payment(case, verdict, charge)));
-    let possible = (case.unattributed.iter()).map(|charge| (charge, "unattributed".to_owned()));
+    let possible = case
+        .unattributed_to_show()
+        .map(|charge| (charge, "unattributed".to_owned()));
     let zone = case.zone.as_ref();
     let row = |(charge, ours): (&Charge, String)| {
         let (tone, status) = describe_charge_state(&charge.observed, zone);
@@ -107,7 +109,7 @@ fn describe_charge_state(charge: &ObservedCharge, zone: Option<&ShopTimeZone>) -
         .iter()
         .any(|refund| refund.state == RefundState::Failed);
     if let (ChargeStatusClass::Authorised, Some(expiry)) =
-        (charge.class, charge.details.hold_expires_at)
+        (charge.status(), charge.details.hold_expires_at)
     {
         return (
             Tone::Caution,
@@ -117,7 +119,7 @@ fn describe_charge_state(charge: &ObservedCharge, zone: Option<&ShopTimeZone>) -
                 .to_string(),
         );
     }
-    let (tone, word) = match charge.class {
+    let (tone, word) = match charge.status() {
         ChargeStatusClass::Succeeded if refunded => (Tone::Caution, "charged, part refunded"),
         ChargeStatusClass::Succeeded if has_failed_refund => {
             (Tone::Caution, "charged, refund failed")
@@ -135,6 +137,9 @@ fn describe_charge_state(charge: &ObservedCharge, zone: Option<&ShopTimeZone>) -
         ChargeStatusClass::Authorised => (Tone::Faint, "authorised, not charged"),
         ChargeStatusClass::Pending => (Tone::Caution, "not final yet"),
         ChargeStatusClass::Open => (Tone::Faint, "waiting for customer"),
+        ChargeStatusClass::Failed if charge.details.declined_because.is_none() => {
+            (Tone::Faint, "failed, not charged")
+        }
         ChargeStatusClass::Failed => (Tone::Faint, "declined, not charged"),
         ChargeStatusClass::Settled => (Tone::Faint, "settled, not charged"),
         ChargeStatusClass::Reversed => (Tone::Faint, "refunded"),
@@ -159,4 +164,23 @@ fn status_of_payment(case: &SupportCase, verdict: &SupportCaseVerdict, charge: &
     let row = payments.iter().find(stores_charge);
     row.and_then(|row| row.status.as_ref())
         .map_or_else(|| "no payment".to_owned(), ToString::to_string)
+}
+
+#[cfg(test)]
+mod tests {
+    use payments::samples::charge_of_sample_payment;
+
+    use super::*;
+
+    #[test]
+    fn a_hold_that_was_partly_captured_is_a_charge() {
+        let mut hold = charge_of_sample_payment("ch_1", ChargeStatusClass::Authorised);
+        hold.money.captured = Some(0);
+        assert_eq!(
+            describe_charge_state(&hold, None).1,
+            "authorised, not charged"
+        );
+        hold.money.captured = Some(hold.money.amount * 7 / 10);
+        assert_eq!(describe_charge_state(&hold, None).1, "charged");
+    }
 }

@@ -168,7 +168,9 @@ fn headline(verdict: &SupportCaseVerdict) -> (Tone, &'static str, String) {
     let (tone, label, meaning) = match (verdict.verdict, problem) {
         (DoubleChargeVerdict::ChargedTwice, _) => {
             let charges = verdict.charges.len().max(2);
-            let meaning = if verdict.too_much.is_empty() {
+            let meaning = if verdict.charges.is_empty() {
+                "Our database has several paid payments for one purchase.".to_owned()
+            } else if verdict.too_much.is_empty() {
                 format!("The provider has {charges} charges for one purchase.")
             } else {
                 format!("{charges} charges, {} too much.", verdict.too_much)

@@ -9,8 +9,9 @@ use serde::Deserialize;
 
 use super::language::CustomerReplyKind;
 use crate::case::SupportCase;
-use crate::verdict::{OrderVerdict, SupportCaseVerdict};
+use crate::verdict::{OrderBalance, OrderVerdict, SupportCaseVerdict};
 use payments::ids::OrderId;
+use payments::money::Totals;
 use payments::next_step::NextStep;
 use payments::record::OrderStatusCategory;
 
@@ -38,6 +39,9 @@ pub(super) enum Closing {
     MayPayAgain,
     MayComplete,
     WaitForCancel,
+    WillWrite,
+    PassedOn,
+    WriteAgain,
 }
 
 pub(super) struct Frame {
@@ -100,7 +104,7 @@ fn choose_opening(
 ) -> Opening {
     use CustomerReplyKind as Kind;
     match kind {
-        Kind::Checking | Kind::Refunding | Kind::OnlyHeld => Opening::Thanks,
+        Kind::Checking | Kind::Refunding | Kind::OnlyHeld | Kind::NoneFound => Opening::Thanks,
         Kind::Nothing
         | Kind::AllDeclined
         | Kind::DeclinedSoFar
@@ -123,6 +127,7 @@ fn choose_opening(
         | Kind::Twice
         | Kind::TwiceRefunded
         | Kind::TwoOrders
+        | Kind::SeveralFound
         | Kind::RepeatedOrder
         | Kind::PaidNotShown
         | Kind::Found => match orders {
@@ -134,17 +139,27 @@ fn choose_opening(
     }
 }
 
-/// One charge may be only a deposit.
+/// Whether both the provider and our rows have the whole price. One charge may be only a deposit.
 fn is_paid_in_full(order: &OrderVerdict) -> bool {
-    let due = &order.balance.due;
-    due.iter().any(|price| price.minor > 0)
-        && due.iter().all(|price| {
-            let mut taken = order.taken.iter();
-            taken.any(|sum| sum.currency == price.currency && sum.minor >= price.minor)
+    let OrderBalance {
+        due,
+        booked,
+        standing,
+        ..
+    } = &order.balance;
+    let covers = |sums: &Totals| {
+        due.iter().all(|price| {
+            sums.iter()
+                .any(|sum| sum.currency == price.currency && sum.minor >= price.minor)
         })
+    };
+    let is_waiting = standing.is_some_and(|own| {
+        own != OrderStatusCategory::Missing && Standing::from(own) != Standing::MayBePaid
+    });
+    due.iter().any(|price| price.minor > 0) && covers(&order.taken) && covers(booked) && !is_waiting
 }
 
-/// The texts of the other replies already say what happens next.
+/// A closing promises an answer only where support's own next step is to get one from on-call.
 fn choose_closing(
     kind: CustomerReplyKind,
     opening: Opening,
@@ -152,15 +167,15 @@ fn choose_closing(
     standing: Standing,
 ) -> Option<Closing> {
     use CustomerReplyKind as Kind;
-    if kind == Kind::NotCompleted && standing == Standing::Payable {
-        return Some(if next == NextStep::Wait {
-            Closing::MayComplete
-        } else {
-            Closing::WaitForCancel
-        });
-    }
-    if next != NextStep::Nothing {
-        return None;
+    let is_left_checkout = kind == Kind::NotCompleted && standing == Standing::Payable;
+    match next {
+        NextStep::Escalate if is_left_checkout => return Some(Closing::WaitForCancel),
+        NextStep::Wait if is_left_checkout => return Some(Closing::MayComplete),
+        NextStep::Refund | NextStep::State | NextStep::Escalate => return Some(Closing::WillWrite),
+        NextStep::Resume(_) | NextStep::Correct(_) => return Some(Closing::PassedOn),
+        _ if kind == Kind::Checking => return Some(Closing::WriteAgain),
+        NextStep::LookUp | NextStep::Wait => return None,
+        NextStep::Nothing => {}
     }
     let asks_for_answer = matches!(kind, Kind::Found | Kind::TwoOrders | Kind::RepeatedOrder);
     match opening {

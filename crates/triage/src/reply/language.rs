@@ -49,11 +49,15 @@ pub(super) enum CustomerReplyKind {
     PaidNotShown,
     Found,
     FoundRefunded,
+    NoneFound,
+    SeveralFound,
     Checking,
 }
 
 /// The texts that a file may lack, each with the text that is used in its place.
-const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 10] = [
+const STAND_INS: [(CustomerReplyKind, CustomerReplyKind); 12] = [
+    (CustomerReplyKind::SeveralFound, CustomerReplyKind::Checking),
+    (CustomerReplyKind::NoneFound, CustomerReplyKind::Checking),
     (
         CustomerReplyKind::FoundRefunded,
         CustomerReplyKind::Checking,

@@ -18,6 +18,7 @@ const CURRENCY_CODES_BY_NAME: &[(&str, &str)] = &[
     ("£", "GBP"),
     ("¥", "JPY"),
     ("yen", "JPY"),
+    ("₩", "KRW"),
     ("₫", "VND"),
     ("đ", "VND"),
     ("vnđ", "VND"),
@@ -29,9 +30,10 @@ const CURRENCY_CODES_BY_NAME: &[(&str, &str)] = &[
 /// `top`.
 const LOWERCASE_CURRENCY_CODES: &[&str] = &["eur", "usd", "gbp", "jpy", "vnd", "kwd", "chf", "sgd"];
 
-/// Names that several currencies share. All of those have two decimals.
+/// Names that several currencies share. All of those have two decimals, as do those of Unicode's other currency signs.
 const AMBIGUOUS_CURRENCY_NAMES: &[&str] = &[
-    "$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns",
+    "$", "dollar", "dollars", "pound", "pounds", "franc", "francs", "crowns", "rs", "rs.", "rupee",
+    "rupees",
 ];
 
 /// The number of decimals assumed when the text names no currency.
@@ -62,9 +64,9 @@ impl SearchedAmount {
 static AMOUNT_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(
         r"(?x)
-        (?:(?P<before>[A-Za-z]{3}|[€£¥₫$])[\x20\u{a0}\u{202f}]?)?
+        (?:(?P<before>[A-Za-z]{3}|Rs\.?|[£¥$₠-₿])[\x20\u{a0}\u{202f}]?)?
         (?P<number>[0-9]{1,3}(?:[\x20.,'’\u{a0}\u{202f}][0-9]{3})+(?:[.,][0-9]{1,3})?|[0-9]+(?:[.,][0-9]{1,3})?)
-        (?:[\x20\u{a0}\u{202f}]?(?P<after>[A-Za-zđĐồ]{3,9}|[€£¥₫đĐ$]))?",
+        (?:[\x20\u{a0}\u{202f}]?(?P<after>[A-Za-zđĐồ]{3,9}|[£¥đĐ$₠-₿]))?",
     )
     .ok()
 });
@@ -212,7 +214,10 @@ fn interpret_number_as_amounts(number: &str, words: &[&str]) -> Vec<SearchedAmou
 }
 
 fn is_ambiguous_currency_name(word: &str) -> bool {
-    AMBIGUOUS_CURRENCY_NAMES.contains(&word.to_lowercase().as_str())
+    let is_sign = word
+        .parse()
+        .is_ok_and(|sign: char| ('₠'..='₿').contains(&sign));
+    is_sign || AMBIGUOUS_CURRENCY_NAMES.contains(&word.to_lowercase().as_str())
 }
 
 /// Reads an ISO code, or a sign or word that names one currency.
@@ -241,7 +246,7 @@ fn is_followed_by_number(text: &str, end: usize) -> bool {
 /// Whether the currency name between `start` and `end` of `text` is a word of its own, as in `EUR 5`, and not the end
 /// of a longer word, as in `order 5`.
 fn is_separate_word(text: &str, start: usize, end: usize, word: &str) -> bool {
-    let is_sign = !word.starts_with(|c: char| c.is_ascii_alphabetic());
+    let is_sign = !word.starts_with(|c: char| c.is_ascii_alphabetic()) || word.ends_with('.');
     let letter = |c: Option<char>| c.is_some_and(|c| c.is_alphanumeric() || c == '_');
     is_sign
         || !(letter(text.get(..start).and_then(|t| t.chars().next_back()))

@@ -62,6 +62,7 @@ pub(super) fn combine_purchase_verdicts(evidence: &CasePurchases<'_>) -> Support
     let mut remarks = nearby::remarks(case, &merged);
     remarks.extend(payer::remarks(case, &purchases, merged.verdict));
     merged.remarks.splice(..0, remarks);
+    payer::doubt_single_charge(case, &mut merged);
     // The customer sees both charges on one statement, whichever purchase was asked about.
     if merged.verdict == DoubleChargeVerdict::ChargedOnce
         && (nearby::has_other_charge(case, &merged) || payer::has_paid_again(case, &purchases))

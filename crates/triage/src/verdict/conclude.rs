@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::by_rows_alone;
 use super::cause::{self, DoubleChargedPurchase};
 use super::forming::{CasePurchases, Purchase, doubts};
 use super::remarks::remark::{Place, Remark, sentence};
@@ -102,6 +103,9 @@ pub(super) fn judge_purchase(
     let mut doubts = balance.doubts.iter();
     if let Some(doubt) = doubts.find(|doubt| doubt.kind == DoubtKind::WrongRows) {
         return PurchaseVerdict::not_known(doubt.why.clone());
+    }
+    if let Some(verdict) = by_rows_alone::paid_twice(evidence.case, purchase) {
+        return verdict;
     }
     let found = verdict_on_what_was_found(evidence.case, balance);
     let mut ticket = Ticket {

@@ -95,6 +95,7 @@ fn search(
             SearchTerm::Id(_)
             | SearchTerm::Respelled(_)
             | SearchTerm::Hint(_)
+            | SearchTerm::Card(..)
             | SearchTerm::Paid(_) => Vec::new(),
         };
         all.extend(terms.filter_and_flag_uncertain_matches(found));

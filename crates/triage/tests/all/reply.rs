@@ -125,18 +125,51 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
 }
 
 #[test]
-fn what_is_not_certain_is_not_reported() {
-    for triage in every()
-        .into_iter()
-        .filter(|triage| triage.confidence == Confidence::Low)
-    {
-        let reported = customer_reply_text(
-            &case(),
-            &triage,
-            ReplyLanguages::default().language_at_wrapped_index(0),
+fn no_reply_contradicts_its_verdict_claims_more_than_is_proven_or_promises_what_nobody_is_asked_for()
+ {
+    use DoubleChargeVerdict::{
+        ChargedOnce, ChargedTwice, InDoubt, NotCharged, NotKnown, PaidNotRecorded,
+    };
+    let (case, paid) = judged(&[(5_000, 0)], None);
+    let languages = ReplyLanguages::default();
+    for mut triage in every() {
+        if matches!(triage.verdict, NotCharged | InDoubt | NotKnown) {
+            triage.charges.clear();
+        } else {
+            (triage.charges, triage.orders) = (paid.charges.clone(), paid.orders.clone());
+        }
+        let reply = customer_reply_text(&case, &triage, languages.language_at_wrapped_index(0));
+        let says = |phrases: &[&str]| phrases.iter().any(|phrase| reply.contains(phrase));
+        let (verdict, is_proven) = (triage.verdict, triage.confidence == Confidence::High);
+        let asks_on_call = matches!(triage.next, NextStep::Refund | NextStep::Escalate);
+        let holds = [
+            says(&["cannot yet say"]) == matches!(verdict, InDoubt | NotKnown),
+            says(&["more than one charge"]) == (verdict == ChargedTwice),
+            says(&["will write to you"]) == asks_on_call,
+            !says(&["charged once", "no second charge"])
+                || (is_proven && matches!(verdict, ChargedOnce | PaidNotRecorded)),
+            !says(&["no money was taken."]) || (is_proven && verdict == NotCharged),
+            !says(&["can pay again", "do not need to do anything"])
+                || triage.next == NextStep::Nothing,
+            !says(&["EUR"]) || triage.confidence != Confidence::Low,
+        ];
+        assert_eq!(holds, [true; 7], "{reply}\n{triage:?}");
+    }
+}
+
+#[test]
+fn an_order_is_called_paid_only_if_its_rows_say_so() {
+    let (case, paid) = judged(&[(5_000, 0), (5_000, 0)], None);
+    let (mut unbooked, mut unserved) = (paid.clone(), paid);
+    unbooked.orders[0].balance.booked = payments::money::Totals::default();
+    unserved.orders[0].balance.standing = Some(payments::record::OrderStatusCategory::Unpaid);
+    let languages = ReplyLanguages::default();
+    for triage in [unbooked, unserved] {
+        let reply = customer_reply_text(&case, &triage, languages.language_at_wrapped_index(0));
+        assert!(
+            reply.starts_with("Thank you for writing to us about your order O1. We see more"),
+            "{reply}"
         );
-        assert!(reported.contains("cannot yet say"), "{reported}");
-        assert!(!reported.contains("128.40"), "{reported}");
     }
 }
 
@@ -244,13 +277,15 @@ fn money_that_was_taken_and_refunded_is_not_denied() {
         "{back}"
     );
     assert!(reported(&[(5_000, 5_000)], None).contains("already refunded, EUR 50.00"));
-    // While the bank decides, a person writes the answer.
     let by_the_bank = reported(
         &[(5_000, 0)],
         Some(vec![line("charge", 5_000), line("chargeback", -5_000)]),
     );
-    assert!(by_the_bank.contains("cannot yet say"), "{by_the_bank}");
-    assert!(reported(&[], None).contains("We found no charge"));
+    assert!(
+        by_the_bank.contains("will write to you") && !by_the_bank.contains("refunded"),
+        "{by_the_bank}"
+    );
+    assert!(reported(&[], None).contains("nothing is charged for this purchase at present"));
 }
 
 #[test]
@@ -261,7 +296,7 @@ fn what_was_refunded_in_part_is_reported_by_what_is_left() {
         "{part}"
     );
     let two = reported(&[(5_000, 2_000), (5_000, 3_000)], None);
-    assert!(two.contains("EUR 50.00, is charged"), "{two}");
+    assert!(two.contains("We found your payment. "), "{two}");
 }
 
 #[test]
@@ -275,12 +310,12 @@ fn a_reply_names_the_order_says_whether_it_is_paid_and_what_comes_next() {
         (
             &[(5_000, 0), (5_000, 0)],
             "Your order O1 is paid. ",
-            "Please do not pay again.",
+            "when they have answered.",
         ),
         (
             &[(5_000, 5_000)],
             "Your payment for order O1 was refunded. ",
-            "please write to us again.",
+            "when they have answered.",
         ),
     ] {
         let text = reported(charges, None);

@@ -58,6 +58,24 @@ fn a_message_is_taken_apart_into_words_that_may_be_ids() {
 }
 
 #[test]
+fn a_whole_number_beside_any_currency_sign_is_an_amount() {
+    for (text, minor, currency) in [
+        ("Was I charged twice? ₹499 on 7 November", 49_900, "INR"),
+        ("Money debited Rs. 349/- from my card", 34_900, "INR"),
+        ("Rs.349 is gone", 34_900, "INR"),
+        ("I paid 499 rupees", 49_900, "INR"),
+        ("You took ₦5,000 twice", 500_000, "NGN"),
+        ("₩12,000", 12_000, "KRW"),
+    ] {
+        let money = Money::new(minor, currency);
+        assert!(
+            paid(text).is_some_and(|paid| paid.matches_amount(&money)),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn an_amount_is_tried_last_and_only_when_no_id_was_found() {
     let text = "You took 128,40 EUR twice on 2026-11-30, order ord_88213";
     let clues = all(text);

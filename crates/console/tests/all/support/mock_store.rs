@@ -58,7 +58,9 @@ impl MockStore {
         match wish {
             SupportScreenRequest::Find(search_number, clue) => {
                 let (text, paid) = match clue {
-                    SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
+                    SearchTerm::Id(text) | SearchTerm::Hint(text) | SearchTerm::Card(text, _) => {
+                        (text, false)
+                    }
                     SearchTerm::Respelled(_) | SearchTerm::OrderNumber(_) => {
                         return TicketScreenResponse::Found(search_number, Ok(Vec::new().into()));
                     }

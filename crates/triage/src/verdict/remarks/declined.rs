@@ -6,8 +6,14 @@ use crate::verdict::forming::Purchase;
 use crate::verdict::{DoubleChargeVerdict, LooseEnd};
 use payments::balance::{Basis, OpenEnd};
 
-/// Whether the provider itself has said of each attempt that it failed.
+/// Whether every attempt has failed, and the provider gives a reason. A checkout that has merely expired has none.
 pub(crate) fn is_declined(purchase: &Purchase<'_>) -> bool {
+    let mut charges = purchase.charges.iter();
+    has_failed(purchase) && charges.any(|charge| charge.observed.details.declined_because.is_some())
+}
+
+/// Whether the provider itself has said of each attempt that it failed.
+fn has_failed(purchase: &Purchase<'_>) -> bool {
     !purchase.charges.is_empty()
         && purchase
             .charges
@@ -33,6 +39,6 @@ pub(crate) fn loose_end(ticket: Ticket<'_, '_>) -> Option<LooseEnd> {
         && (ticket.purchase.unasked_keys(ticket.evidence.case)).is_empty();
     let is_open =
         ticket.verdict == DoubleChargeVerdict::InDoubt && balance.discrepancies.is_empty();
-    (is_open && is_at_rest && is_complete && is_declined(ticket.purchase))
+    (is_open && is_at_rest && is_complete && has_failed(ticket.purchase))
         .then_some(LooseEnd::OpenAfterDecline)
 }

@@ -9,7 +9,7 @@ use crate::verdict::conclude::{PurchaseVerdict, judge_purchase};
 use crate::verdict::forming::{CasePurchases, Purchase};
 use payments::balance::{Charged, LOOK_ALIKE_WITHIN, Role, look_alikes};
 use payments::evidence::ObservedCharge;
-use payments::ids::ProviderRef;
+use payments::ids::{PaymentId, ProviderRef};
 use payments::next_step::NextStep;
 use payments::time::{format_timestamp, gap};
 
@@ -78,6 +78,23 @@ pub(crate) fn remarks(
         doubt(text, NextStep::LookUp)
     }));
     all
+}
+
+/// A charge that nothing ties to a purchase may be a second one for what its payer has paid and got that day.
+pub(crate) fn doubt_single_charge(case: &SupportCase, judged: &mut PurchaseVerdict) {
+    let recorded = case.payer.iter().flat_map(|payer| &payer.recorded_alike);
+    let payments: Vec<&str> = recorded.map(PaymentId::as_str).collect();
+    if payments.is_empty() || judged.verdict != DoubleChargeVerdict::PaidNotRecorded {
+        return;
+    }
+    let text = format!(
+        "The same address has paid the same amount within a day, with payment {}. This charge may be a second one for \
+         that purchase. Ask whether the customer wanted both.",
+        payments.join(", ")
+    );
+    let remark = Remark::lead(text).needs(NextStep::Escalate).unsure();
+    judged.remarks.insert(0, remark);
+    (judged.verdict, judged.story) = (DoubleChargeVerdict::NotKnown, None);
 }
 
 /// Whether the provider shows that the payer paid the same amount for another purchase within a day.

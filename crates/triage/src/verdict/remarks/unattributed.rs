@@ -16,7 +16,8 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             .iter()
             .any(|entry| entry.charge.provider_ref == row.observed.provider_ref)
     };
-    let mut charges = Vec::from_iter(&ticket.evidence.case.unattributed);
+    let case = ticket.evidence.case;
+    let mut charges: Vec<&Charge> = case.unattributed_to_show().collect();
     charges.sort_by_cached_key(|row| {
         let charge = &row.observed;
         (
@@ -31,8 +32,6 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
             "The charge may belong to this customer or to anyone else."
         } else if row.observed.is_unpaid() {
             "No money was charged."
-        } else if row.other_payer {
-            "Another customer or card made this charge."
         } else {
             "The charge's amount differs from this order's."
         };
@@ -40,7 +39,18 @@ pub(crate) fn remarks(ticket: Ticket<'_, '_>) -> Vec<Remark> {
     });
     let more = charges.len().saturating_sub(MAX_LISTED_CHARGES);
     let more = (more > 0).then(|| format!("There are {more} more unattributed charges."));
-    named.chain(more).map(Remark::detail).collect()
+    let others = match case.unattributed.len() - charges.len() {
+        0 => None,
+        1 => Some("Another person's charge of that time is not shown.".to_owned()),
+        count => Some(format!(
+            "{count} charges that other people made at that time are not shown."
+        )),
+    };
+    named
+        .chain(more)
+        .chain(others)
+        .map(Remark::detail)
+        .collect()
 }
 
 /// Describes a provider charge that matches no payment: its id, amount, time and state.

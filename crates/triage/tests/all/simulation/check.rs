@@ -14,6 +14,9 @@ use triage::inquiry::reported_charge_changes;
 use triage::reply::{self, ReplyLanguages};
 use triage::verdict::{Confidence, DoubleChargeVerdict};
 
+/// These words go with a payment that was found, where there may be another.
+const FOUND: &str = "If your statement shows another charge";
+
 /// What a customer may be told, and when it is true. Every text holds at least one of these.
 type Claim = (&'static str, fn(Truth<'_>) -> bool);
 const CLAIMS: &[Claim] = &[
@@ -95,6 +98,10 @@ const CLAIMS: &[Claim] = &[
     (" is not paid", |truth| truth.taken() == 0),
     ("you can pay again", |truth| {
         truth.taken() == 0 && !truth.coming()
+    }),
+    (FOUND, |truth| truth.taken() > 0),
+    ("nothing is charged for this purchase at present", |truth| {
+        truth.kept() == 0
     }),
     ("We cannot yet say", |_| true),
 ];
@@ -217,6 +224,8 @@ impl Judged {
                     truth.each_took(amount)
                 } else if text.contains(" in all") {
                     amount == truth.refunded_in_all()
+                } else if text.contains(FOUND) {
+                    amount == truth.kept() || truth.one_took(amount)
                 } else {
                     amount == truth.kept()
                 }

@@ -102,6 +102,11 @@ impl<'a> Truth<'a> {
         self.paid().iter().map(|paid| paid.kept).sum()
     }
 
+    pub(super) fn one_took(self, amount: i64) -> bool {
+        let mut all = self.charges().filter_map(|charge| charge.at(self.at));
+        all.any(|money| money.taken == amount)
+    }
+
     /// Whether more than one charge stands, and each with this amount.
     pub(super) fn each_took(self, amount: i64) -> bool {
         let kept = |charge: &&Charge| charge.at(self.at).map(super::charge::Money::kept);

@@ -87,7 +87,7 @@ fn another_customers_unattributed_charge_is_listed_and_changes_nothing() {
         &triage,
         DoubleChargeVerdict::ChargedOnce,
         NextStep::Nothing,
-        "Another customer or card",
+        "Another person's charge",
     );
 }
 
@@ -114,7 +114,11 @@ fn without_paid_rows_no_reply_says_not_charged() {
         (triage.verdict, triage.confidence),
         (DoubleChargeVerdict::NotCharged, Confidence::Medium)
     );
-    assert_claims_nothing(&case, &triage);
+    let text = reply(&case, &triage);
+    assert!(
+        text.contains("so far") && !text.contains("no money was taken"),
+        "{text}"
+    );
 
     shop.access = Access::OtherAccount;
     assert_says(

@@ -23,16 +23,24 @@ fn assert_replies((case, triage): &(SupportCase, SupportCaseVerdict), words: &st
     assert!(text.contains(words), "{text}\n{triage:#?}");
     let languages = ReplyLanguages::default();
     let vietnamese = customer_reply_text(case, triage, languages.find_by_code("vi").unwrap());
-    assert_eq!(
-        vietnamese.contains("49,00 EUR"),
-        words != NOT_KNOWN,
-        "{vietnamese}"
-    );
+    assert!(vietnamese.contains("49,00 EUR"), "{vietnamese}");
     let order = triage.format_order_numbers().unwrap();
     assert!(
         text.contains(&order) && vietnamese.contains(&order),
         "{text}"
     );
+}
+
+#[track_caller]
+fn assert_rules_out_no_second_charge((case, triage): &(SupportCase, SupportCaseVerdict)) {
+    let text = reply(case, triage);
+    assert!(
+        text.contains("We found") && text.contains("Please do not pay again"),
+        "{text}"
+    );
+    for claim in ["separate", "once", "no second"] {
+        assert!(!text.contains(claim), "{text}");
+    }
 }
 
 /// Answers for a paid order whose customer ordered again for the same amount.
@@ -67,15 +75,15 @@ fn two_orders_of_one_amount_are_explained_and_still_go_to_a_person() {
 
 #[test]
 fn a_second_order_that_is_not_certain_is_not_explained() {
-    assert_replies(&with_second_order(Fate::PaidTwice, |_, _| {}), NOT_KNOWN);
+    assert_rules_out_no_second_charge(&with_second_order(Fate::PaidTwice, |_, _| {}));
     let not_looked_up = with_second_order(Fate::Paid, |_, operations| {
         operations[1].evidence.clear();
     });
-    assert_replies(&not_looked_up, NOT_KNOWN);
+    assert_rules_out_no_second_charge(&not_looked_up);
     let without_order = with_second_order(Fate::Paid, |read, _| {
         read.nearby[0].payment.order = None;
     });
-    assert_replies(&without_order, NOT_KNOWN);
+    assert_rules_out_no_second_charge(&without_order);
 }
 
 #[test]
@@ -97,7 +105,7 @@ fn a_look_alike_that_only_the_provider_knows_may_be_a_second_charge() {
         ..PayerCharges::default()
     });
     let triage = decide_support_case_verdict(&case);
-    assert_replies(&(case, triage), NOT_KNOWN);
+    assert_rules_out_no_second_charge(&(case, triage));
 }
 
 /// Answers for an order with two rows, of which the second is paid. The first has this status, and its charge is of
