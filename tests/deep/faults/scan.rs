@@ -199,11 +199,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "waits for another command's log entry, which is a step",
     ),
     (
-        "crates/engine/src/group/planning.rs",
-        "counting",
-        "counts what is left out before there is a plan",
-    ),
-    (
         "crates/engine/src/group/applying.rs",
         "objection_to_resend",
         "has the CLI read an event before anything is stored",
